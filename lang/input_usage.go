@@ -1,6 +1,10 @@
 package lang
 
-import "github.com/writ-dev/writ/lang/diag"
+import (
+	"strconv"
+
+	"github.com/writ-dev/writ/lang/diag"
+)
 
 // Codes of the warnings that are derived from an InputUsage.
 const (
@@ -13,10 +17,12 @@ const (
 type InputUsage struct {
 	Missed      []MissedInput     `json:"missed,omitempty"`
 	Comparisons []InputComparison `json:"comparisons,omitempty"`
+	// Unused are the inputs that the program declares, but never refers to.
+	Unused []string `json:"unused,omitempty"`
 }
 
 // IsZero reports whether u lists nothing.
-func (u InputUsage) IsZero() bool { return len(u.Missed)+len(u.Comparisons) == 0 }
+func (u InputUsage) IsZero() bool { return len(u.Missed)+len(u.Comparisons)+len(u.Unused) == 0 }
 
 // MissedInput is an attribute that seems meant for a given input, but does not receive it.
 type MissedInput struct {
@@ -26,6 +32,13 @@ type MissedInput struct {
 	// IsUnused means that the program does not depend on the attribute.
 	IsUnused bool            `json:"isUnused,omitempty"`
 	Warning  diag.Diagnostic `json:"warning"`
+}
+
+// DescribeMistypedInput reports a string input that a program takes for another type at pos.
+// The warning does not quote the input's value, which may be secret.
+func DescribeMistypedInput(name string, pos diag.Position, consequence, hint string) MissedInput {
+	message := "the input " + strconv.Quote(name) + " is a string, " + consequence
+	return MissedInput{Input: name, Warning: diag.Diagnostic{Code: CodeMissedInput, Pos: pos, Message: message, Hint: hint}}
 }
 
 // Annotate makes the error about an undeclared input point at the attribute.

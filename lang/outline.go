@@ -13,6 +13,8 @@ type Outline struct {
 	// names of some, so that it may take every one.
 	Inputs []string
 	Any    bool
+	// Unused are the inputs that it declares, but never refers to.
+	Unused []string
 }
 
 // FilesOf are the files of the module among reads: no directories, no files that

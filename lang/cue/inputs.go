@@ -2,7 +2,6 @@ package cue
 
 import (
 	"fmt"
-	"io/fs"
 	"maps"
 	"slices"
 	"strconv"
@@ -24,6 +23,8 @@ type inputs struct {
 	must map[string]string
 	// known is every name the program declares, with the first place.
 	known map[string]diag.Position
+	// conditions are the names in @if attributes.
+	conditions map[string]bool
 	// all says that files belong to the program whatever their @if says.
 	all bool
 	// replaced is the fields' values before and after they got their inputs.
@@ -35,7 +36,7 @@ type inputs struct {
 }
 
 func newInputs(values, must map[string]string) *inputs {
-	return &inputs{values: values, must: must, known: map[string]diag.Position{}, replaced: map[ast.Node]ast.Node{}}
+	return &inputs{values: values, must: must, known: map[string]diag.Position{}, conditions: map[string]bool{}, replaced: map[ast.Node]ast.Node{}}
 }
 
 func (in *inputs) declare(name string, pos diag.Position) {
@@ -80,30 +81,11 @@ func (in *inputs) included(f *ast.File) (bool, error) {
 	return holds || in.all, err
 }
 
-// IsAlwaysExcluded reports whether the @if attribute of a file is false for each set of
-// inputs. No sets mean one empty set.
-func IsAlwaysExcluded(fsys fs.FS, name string, sets []map[string]string) bool {
-	f, err := newLoader(lang.Program{FS: fsys, Entry: name}, nil).parse(name)
-	if err != nil {
-		return false
-	}
-	if len(sets) == 0 {
-		sets = []map[string]string{nil}
-	}
-	for _, values := range sets {
-		in := newInputs(values, nil)
-		// A file with @ignore declares no input.
-		if included, err := in.included(f); included || err != nil || len(in.known) == 0 {
-			return false
-		}
-	}
-	return true
-}
-
 func (in *inputs) condition(e ast.Expr, pos diag.Position) (bool, error) {
 	switch x := e.(type) {
 	case *ast.Ident:
 		in.declare(x.Name, pos)
+		in.conditions[x.Name] = true
 		return in.values[x.Name] == "true", nil
 	case *ast.ParenExpr:
 		return in.condition(x.X, pos)

@@ -27,7 +27,10 @@ func (l *loader) describeInputUsage() lang.InputUsage {
 
 	usage := lang.InputUsage{Missed: l.findMissedInputs()}
 	if len(l.inputs.known) > 0 {
-		usage.Comparisons = findComparisons(l.entryPackage.Files)
+		comparisons, mistyped := findComparisons(l.entryPackage.Files, l.inputs.values)
+		usage.Comparisons = comparisons
+		usage.Missed = append(usage.Missed, mistyped...)
+		usage.Unused = l.listUnusedInputs()
 	}
 	return usage
 }

@@ -35,6 +35,8 @@ type loader struct {
 	syntax       *syntaxCache // may be nil
 	// imported is what importPackage returned.
 	imported map[string]*build.Instance
+	// parsesHeaders stops the parser after the imports of a file.
+	parsesHeaders bool
 	// isPruned has the files of which buildNeeded has evaluated nothing.
 	isPruned map[*ast.File]bool
 	// importedSyntax has the files of those packages by name, even if @if excludes them.
@@ -82,22 +84,21 @@ func newLoader(p lang.Program, k *kept) *loader {
 	return l
 }
 
-// entry loads the program's own package.
-func (l *loader) entry() (*build.Instance, error) {
+// selectEntryFiles returns the directory and the files of the program's own package.
+func (l *loader) selectEntryFiles() (dir string, files []*ast.File, err error) {
 	name, want := l.reader.ResolveEntry(l.program.Entry)
 	l.program.Entry, l.packageName = name, want // errors without a place are in the directory
 	info, err := l.reader.Stat(name)
 	if err != nil {
-		return nil, lang.Failure(diag.Position{}, name, err)
+		return "", nil, lang.Failure(diag.Position{}, name, err)
 	}
-	dir := name
+	dir = name
 	if !info.IsDir() {
 		dir = path.Dir(name)
 	}
 	if err := l.findModule(dir); err != nil {
-		return nil, err
+		return "", nil, err
 	}
-	var files []*ast.File
 	switch {
 	case l.program.Tests:
 		files, err = l.testFiles(name)
@@ -111,6 +112,12 @@ func (l *loader) entry() (*build.Instance, error) {
 		f, err = l.parse(name)
 		files = []*ast.File{f}
 	}
+	return dir, files, err
+}
+
+// entry loads the program's own package.
+func (l *loader) entry() (*build.Instance, error) {
+	dir, files, err := l.selectEntryFiles()
 	if err != nil {
 		return nil, err
 	}
@@ -183,6 +190,9 @@ func (l *loader) parseNew(name string) (*ast.File, error) {
 	data, err := l.reader.ReadFile(name)
 	if err != nil {
 		return nil, lang.Failure(diag.Position{}, name, err)
+	}
+	if l.parsesHeaders && path.Base(path.Dir(name)) != "cue.mod" {
+		return parseFile(name, data, parser.ImportsOnly)
 	}
 	if line := tooDeep(data); line > 0 {
 		return nil, diag.Errorf(diag.Position{File: name, Line: line}, "CUE004", "brackets or operators nest deeper than %d", maxNesting)

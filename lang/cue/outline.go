@@ -32,5 +32,5 @@ func (x *Outliner) Outline(p lang.Program) (o lang.Outline, err error) {
 	if _, err := l.entry(); err != nil {
 		return o, err
 	}
-	return lang.Outline{Files: lang.FilesOf(l.reader.Reads()), Inputs: slices.Sorted(maps.Keys(l.inputs.known))}, nil
+	return lang.Outline{Files: lang.FilesOf(l.reader.Reads()), Inputs: slices.Sorted(maps.Keys(l.inputs.known)), Unused: l.listUnusedInputs()}, nil
 }

@@ -3,6 +3,7 @@ package jsonnet
 import (
 	"bytes"
 	"maps"
+	"path"
 	"slices"
 
 	"github.com/google/go-jsonnet/ast"
@@ -16,11 +17,18 @@ import (
 // maxOperandSteps bounds the search for the input behind one operand.
 const maxOperandSteps = 200
 
-// comparison tests an external variable or a function's parameter against a string.
+// comparison tests an external variable or a function's parameter against a constant, or uses
+// it in a way that needs a type.
 type comparison struct {
 	lang.InputComparison
 	// parameter is the position of the parameter, if it is one.
 	parameter diag.Position
+	// needs is the type that the input must have. It is "" for a comparison with a string.
+	needs string
+	// constant is the boolean or number that the input is compared with, if any.
+	constant string
+	// mayBeSentinel means that the constant may stand for an input that is not given.
+	mayBeSentinel bool
 }
 
 // parameterNode stands for the unknown argument of a function.
@@ -31,6 +39,16 @@ type parameterNode struct {
 
 // findComparisons lists where the user's files compare an input with a constant string.
 func (e *evaluation) findComparisons() (found []lang.InputComparison) {
+	for _, use := range e.listInputUses() {
+		if use.needs == "" {
+			found = append(found, use.InputComparison)
+		}
+	}
+	return found
+}
+
+// listInputUses returns the comparisons in the user's files that are about inputs.
+func (e *evaluation) listInputUses() (found []comparison) {
 	if len(e.inputs.text) == 0 || e.program.Tests {
 		return nil
 	}
@@ -39,7 +57,7 @@ func (e *evaluation) findComparisons() (found []lang.InputComparison) {
 		for _, c := range e.kept.listComparisons(file) {
 			isArgument := slices.ContainsFunc(e.parameters, func(p ast.Parameter) bool { return syntax.Position(&p.LocRange) == c.parameter })
 			if isArgument || !c.parameter.IsValid() {
-				found = append(found, c.InputComparison)
+				found = append(found, c)
 			}
 		}
 	}
@@ -53,7 +71,11 @@ func (k *kept) listComparisons(file string) []comparison {
 	}
 
 	finder := comparisonFinder{resolver: newResolver(k.vm)}
-	if mayCompare(k.importer.contents[file].data) {
+	source := k.importer.contents[file].data
+	if mayReceiveInputs(file, source) {
+		finder.calls = maxCallsPerFile
+	}
+	if finder.calls > 0 || mayCompare(source) {
 		if node, _, err := k.vm.ImportAST("", file); err == nil {
 			finder.visit(node, nil)
 		}
@@ -61,6 +83,13 @@ func (k *kept) listComparisons(file string) []comparison {
 
 	k.comparisons[file] = finder.found
 	return finder.found
+}
+
+// mayReceiveInputs reports whether a file may be a program with parameters, or may read
+// external variables.
+func mayReceiveInputs(file string, source []byte) bool {
+	isFunction := path.Ext(file) == ".jsonnet" && bytes.Contains(source, []byte("function"))
+	return isFunction || bytes.Contains(source, []byte("extVar"))
 }
 
 // mayCompare saves parsing the files that have no comparison.
@@ -72,6 +101,8 @@ func mayCompare(source []byte) bool {
 type comparisonFinder struct {
 	resolver *resolver
 	found    []comparison
+	// calls is how many more calls may be followed, and depth how many are being followed.
+	calls, depth int
 }
 
 func (f *comparisonFinder) visit(node ast.Node, scope *env) {
@@ -89,9 +120,12 @@ func (f *comparisonFinder) visit(node ast.Node, scope *env) {
 			scope.vars[p.Name] = thunk{&parameterNode{parameter: p}, scope}
 		}
 	case *ast.Binary:
-		if n.Op == ast.BopManifestEqual || n.Op == ast.BopManifestUnequal {
-			f.compare(n.Left, n.Right, scope)
-			f.compare(n.Right, n.Left, scope)
+		f.visitOperands(n, scope)
+	case *ast.Conditional:
+		f.require(n.Cond, booleanType, scope)
+	case *ast.Unary:
+		if n.Op == ast.UopNot {
+			f.require(n.Expr, booleanType, scope)
 		}
 	case *ast.Apply:
 		f.visitCall(n, scope)
@@ -119,6 +153,13 @@ func (f *comparisonFinder) visitObject(object *ast.DesugaredObject, outer *env) 
 // visitCall takes std.member([a, b], x) as comparisons of x with a and b.
 func (f *comparisonFinder) visitCall(call *ast.Apply, scope *env) {
 	args := call.Arguments.Positional
+	if standard(call) == "" {
+		f.followCall(call, scope)
+	}
+	if slices.Contains(typeTests, standard(call)) && len(args) == 1 {
+		f.require(args[0].Expr, anyType, scope)
+	}
+
 	isSearch := standard(call) == "member" || standard(call) == "contains"
 	if !isSearch || len(args) != 2 {
 		return
@@ -136,13 +177,34 @@ func (f *comparisonFinder) compare(operand, constant ast.Node, scope *env) {
 		return
 	}
 
-	var c comparison
-	c.Pos = syntax.Position(constant.Loc())
-	c.Text = syntax.ReadString(f.resolve(constant, scope).node)
-	if c.Text == "" {
+	value := f.resolve(constant, scope).node
+	text := syntax.ReadString(value)
+	literal, typeName := readConstant(value)
+	if text == "" && literal == "" {
 		return
 	}
 
+	c, defaultValue := f.findInput(operand, scope)
+	if c.Input == "" {
+		return
+	}
+
+	defaultLiteral, _ := readConstant(defaultValue)
+	c.Pos = syntax.Position(constant.Loc())
+	c.Text = text
+	c.constant = literal
+	c.needs = typeName
+	c.mayBeSentinel = literal == defaultLiteral || (f.depth > 0 && (literal == "false" || literal == "0"))
+
+	// A function may serve other callers too, so its strings say nothing about environments.
+	if text != "" && (f.depth > 0 || text == syntax.ReadString(defaultValue)) {
+		c.needs = anyType
+	}
+	f.found = append(f.found, c)
+}
+
+// findInput returns the input that an operand stands for, if any, and its default.
+func (f *comparisonFinder) findInput(operand ast.Node, scope *env) (c comparison, defaultValue ast.Node) {
 	source := f.resolve(operand, scope)
 	switch n := source.node.(type) {
 	case *ast.Apply:
@@ -151,15 +213,12 @@ func (f *comparisonFinder) compare(operand, constant ast.Node, scope *env) {
 		}
 	case *parameterNode:
 		c.parameter = syntax.Position(&n.parameter.LocRange)
-		isDefault := c.Text == syntax.ReadString(f.resolve(n.parameter.DefaultArg, source.env).node)
-		if c.parameter.IsValid() && !isDefault {
+		if c.parameter.IsValid() {
 			c.Input = string(n.parameter.Name)
+			defaultValue = f.resolve(n.parameter.DefaultArg, source.env).node
 		}
 	}
-
-	if c.Input != "" {
-		f.found = append(f.found, c)
-	}
+	return c, defaultValue
 }
 
 // resolve returns the only expression that node can stand for, or the zero thunk.

@@ -166,7 +166,9 @@ type evaluation struct {
 	usesLibrary bool
 	isFunction  bool
 	parameters  []ast.Parameter
-	files       map[string]bool // the entry and all that it imports
+	// unusedParameters are the parameters to which the program never refers.
+	unusedParameters []string
+	files            map[string]bool // the entry and all that it imports
 	// failure is the engine's, if it failed in the last run.
 	failure *engine.Failure
 }
@@ -195,6 +197,7 @@ func (e *evaluation) load() error {
 
 	e.written = s.large
 	e.files = s.files
+	e.unusedParameters = s.listUnusedParameters(e.node)
 	e.natives = s.natives
 	e.inexact = s.inexact
 	e.rounded = s.rounded
@@ -239,7 +242,7 @@ func (e *evaluation) result() (*lang.Result, error) {
 	return &lang.Result{
 		Value: value, Reads: e.reader.Reads(), CRLFFiles: e.reader.ListCRLFFiles(), Inputs: e.inputs.text,
 		Faults: faults, Warnings: e.reader.Warnings(), Explained: explained,
-		InputUsage: lang.InputUsage{Comparisons: e.findComparisons()},
+		InputUsage: lang.InputUsage{Missed: e.findMistypedInputs(), Comparisons: e.findComparisons(), Unused: e.unusedParameters},
 	}, nil
 }
 
@@ -264,6 +267,7 @@ func (e *evaluation) describeError(err error) diag.List {
 	}
 
 	e.noNative(d)
+	e.explainMistypedInput(d)
 	return problems
 }
 

@@ -59,5 +59,5 @@ func (x *Outliner) outline(p lang.Program) (o lang.Outline, err error) {
 	for _, parameter := range signature.Parameters {
 		names[string(parameter.Name)] = syntax.Position(&parameter.LocRange)
 	}
-	return lang.Outline{Files: lang.FilesOf(reader.Reads()), Inputs: slices.Sorted(maps.Keys(names)), Any: s.any || !isComplete}, nil
+	return lang.Outline{Files: lang.FilesOf(reader.Reads()), Inputs: slices.Sorted(maps.Keys(names)), Any: s.any || !isComplete, Unused: s.listUnusedParameters(node)}, nil
 }

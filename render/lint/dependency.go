@@ -45,17 +45,22 @@ func (l *linter) mentionsWrit(p *project) bool {
 	})
 }
 
+// prepareTarget returns the options to render a target without building its images.
+func (l *linter) prepareTarget(p *project, t render.Target) render.Options {
+	o := t.Options(l.o.FS, p.dir, l.o.Evaluators)
+	o.Settings.Search = slices.Concat(o.Settings.Search, l.o.Search)
+	o.Probe, o.Offers = true, map[string]string{}
+	for _, image := range p.Images {
+		o.Offers[image.Input()] = image.Name + ":lint"
+	}
+	maps.Copy(o.Offers, t.Offers)
+	return o
+}
+
 func (l *linter) checkDependencies(ctx context.Context, p *project, targets []render.Target) {
 	documents, failed := map[string][]render.Document{}, map[string]bool{}
 	for _, t := range targets {
-		o := t.Options(l.o.FS, p.dir, l.o.Evaluators)
-		o.Settings.Search = slices.Concat(o.Settings.Search, l.o.Search)
-		o.Probe, o.Offers = true, map[string]string{}
-		for _, image := range p.Images {
-			o.Offers[image.Input()] = image.Name + ":lint"
-		}
-		maps.Copy(o.Offers, t.Offers)
-		if b, err := render.Render(ctx, o); err == nil {
+		if b, err := render.Render(ctx, l.prepareTarget(p, t)); err == nil {
 			documents[t.Environment] = append(documents[t.Environment], b.Documents...)
 		} else if failed[t.Environment] = true; l.o.Skipped != nil && ctx.Err() == nil {
 			l.o.Skipped(fmt.Sprintf("%s was not checked: %s does not render; 'writ check' says why", mention.Rule, path.Join(p.dir, t.String())))

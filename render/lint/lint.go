@@ -1,5 +1,6 @@
 // Package lint finds in sources what is not wrong and likely to become so. It
-// evaluates programs only to compare their Dependencies with their settings. The rules are those of the languages, those of this package
+// evaluates programs only to compare their Dependencies with their settings, and to tell a
+// program from a package that its subdirectories share. The rules are those of the languages, those of this package
 // about projects, and those about what has a finding ignored:
 //
 //	x: 0755 # writ:ignore OctalNumber the file mode, as kubectl reads it
@@ -145,6 +146,9 @@ func (l *linter) wholes(ctx context.Context) error {
 	}
 	l.findUnread()
 	l.findUndeclared(ctx)
+	for _, p := range l.projects {
+		l.findUnreadSources(ctx, p)
+	}
 	return ctx.Err()
 }
 

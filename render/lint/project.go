@@ -13,6 +13,7 @@ import (
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/internal/unread"
 )
 
 // The rules about a project as a whole.
@@ -34,6 +35,8 @@ type project struct {
 	targets []render.Target
 	// unknown says that the rules about it as a whole were not looked at.
 	unknown bool
+	// subject is nil unless all programs could be outlined.
+	subject *unread.Project
 }
 
 // file is the name of the project file.
@@ -139,6 +142,7 @@ func (l *linter) project(ctx context.Context, p *project) error {
 		l.found = append(l.found, *v.unloaded)
 		return nil
 	}
+	p.subject = v.describeProject()
 	v.unreadFiles()
 	v.unusedInputs()
 	v.sameEnvironments()
@@ -220,9 +224,7 @@ func (v *survey) reads(o render.Options) lang.Outline {
 }
 
 func (v *survey) report(rule lang.Rule, pos diag.Position, message, hint string, notes ...diag.Note) {
-	if _, here := v.files[pos.File]; here {
-		v.found = append(v.found, diag.Diagnostic{Code: rule.Code, Pos: pos, Message: message, Hint: hint, Notes: notes})
-	}
+	v.addInScope(diag.List{{Code: rule.Code, Pos: pos, Message: message, Hint: hint, Notes: notes}})
 }
 
 // at is a position in the project file, from the module root.
@@ -232,8 +234,53 @@ func (v *survey) at(p diag.Position) diag.Position {
 }
 
 // notSources are files that other tools read from a project's directory.
-var notSources = []string{"jsonnetfile.json", "jsonnetfile.lock.json", "spec.json", "writ.libsonnet"}
+var notSources = []string{"jsonnetfile.json", "jsonnetfile.lock.json", "spec.json"}
 
+func (v *survey) describeProject() *unread.Project {
+	p := &unread.Project{FS: v.o.FS, Dir: v.dir, File: v.Project, Targets: v.targets, Exclude: v.o.Exclude}
+	p.Settings = lang.Settings{Search: v.Search, Modules: v.Modules}.Below(v.dir)
+	p.Settings.Search = append(p.Settings.Search, v.o.Search...)
+	for _, name := range v.Policies {
+		p.Policies = append(p.Policies, path.Join(v.dir, name))
+	}
+	return p
+}
+
+// findUnreadSources applies the rule of writ check to the CUE and Jsonnet files of a project.
+func (l *linter) findUnreadSources(ctx context.Context, p *project) {
+	if p.subject == nil {
+		return
+	}
+
+	p.subject.Extent = unread.DetermineExtent(p.Project, l.hasOwnProgram(ctx, p))
+	l.addInScope(p.subject.FindSources())
+}
+
+// hasOwnProgram reports whether a project without units has CUE or Jsonnet in its directory
+// that yields documents.
+func (l *linter) hasOwnProgram(ctx context.Context, p *project) bool {
+	language, _ := render.Detect(l.o.FS, p.dir)
+	if len(p.Units) > 0 || l.o.Evaluators == nil || (language != render.CUE && language != render.Jsonnet) {
+		return false
+	}
+
+	return l.rendered[p.file()] || slices.ContainsFunc(p.targets, func(t render.Target) bool {
+		b, err := render.Render(ctx, l.prepareTarget(p, t))
+		return err == nil && len(b.Documents) > 0
+	})
+}
+
+// addInScope adds the findings that are about the files or directories of this run.
+func (l *linter) addInScope(findings diag.List) {
+	for _, d := range findings {
+		_, isFile := l.files[d.Pos.File]
+		if isFile || slices.ContainsFunc(l.names, func(name string) bool { return lang.IsWithin(d.Pos.File, name) }) {
+			l.found = append(l.found, d)
+		}
+	}
+}
+
+// unreadFiles reports the YAML and JSON files that nothing reads, manifests or not.
 func (v *survey) unreadFiles() {
 	unnamed := len(v.Units) == 0 && v.Entry == "." // directories below may be programs as well
 	for _, name := range v.names {
@@ -241,7 +288,7 @@ func (v *survey) unreadFiles() {
 		switch {
 		case unnamed && path.Dir(name) != v.dir:
 		case v.read[name] || v.projectOf(name) != v.project || slices.Contains(notSources, base):
-		case strings.HasSuffix(base, "_tool.cue"): // for cue cmd
+		case unread.IsCode(name): // see findUnreadSources
 		case v.under(name, v.Policies) || v.under(name, v.Schemas) || render.IsWritten(v.o.FS, name):
 		default:
 			v.report(unreadFile, diag.Position{File: name}, "no unit, test or policy of the project reads it", "remove it, or list it in "+render.ProjectFile+" under units, policies, schemas or lint.ignore")
@@ -256,30 +303,14 @@ func (v *survey) under(file string, names []string) bool {
 	return slices.ContainsFunc(names, func(n string) bool { return n == "." || file == n || strings.HasPrefix(file, n+"/") })
 }
 
-// takes reports whether one of the targets takes an input.
-func (v *survey) takes(name string, of func(render.Target) bool) bool {
-	return slices.ContainsFunc(v.targets, func(t render.Target) bool {
-		o := v.outlines[key(t)]
-		_, known := slices.BinarySearch(o.Inputs, name)
-		return of(t) && (known || o.Any)
-	})
-}
-
 func (v *survey) unusedInputs() {
-	unused := func(where string, positions map[string]diag.Position, of func(render.Target) bool) {
-		for _, name := range slices.Sorted(maps.Keys(positions)) {
-			if !v.takes(name, of) {
-				v.report(unusedInput, v.at(positions[name]), fmt.Sprintf("no program%s uses the input %s", where, name), "remove it, or declare it in a program")
-			}
-		}
+	classify := func(t render.Target, name string) unread.InputUse {
+		return unread.ClassifyInput(v.outlines[key(t)], name)
 	}
-	every := func(render.Target) bool { return true }
-	unused("", v.InputPos, every)
-	for _, e := range v.Environments {
-		unused(" of environment "+e.Name, e.InputPos, func(t render.Target) bool { return t.Environment == e.Name })
-	}
+	v.addInScope(v.subject.FindInputs(classify))
+
 	for _, i := range v.Images {
-		if !v.takes(i.Input(), every) {
+		if !slices.ContainsFunc(v.targets, func(t render.Target) bool { return classify(t, i.Input()) != unread.Undeclared }) {
 			v.report(unusedInput, v.at(i.Pos), fmt.Sprintf("image %s is built, but no program uses the input %s", i.Name, i.Input()), "remove it, or declare the input in a program")
 		}
 	}

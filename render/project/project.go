@@ -78,7 +78,7 @@ type Config struct {
 	// ClassifyInputs determines which inputs flow into a Secret, at the cost of extra
 	// evaluations.
 	ClassifyInputs bool
-	// WarnUnread passes the manifests that nothing reads to [Runtime.Warn]. For DIR/...
+	// WarnUnread passes the files and inputs that have no effect to [Runtime.Warn]. For DIR/...
 	// that is the default.
 	WarnUnread bool
 	// Prove verifies that the output is reproducible, by rendering again in a different
@@ -174,6 +174,9 @@ type Project struct {
 	optional bool          // programs need not have documents
 	charts   []render.Unit // the units with Helm settings that Entry has replaced
 	declared []render.Unit // those that it has not replaced
+	// writtenEntry and writtenUnits are the programs of writ.yaml, before Entry replaces them.
+	writtenEntry string
+	writtenUnits []render.Unit
 	// remoteCharts are the charts that writ.yaml names in repositories, whatever is selected.
 	remoteCharts []lockfile.Use
 	redactor     render.Redactor
@@ -210,6 +213,8 @@ func openWithin(c Config, boundary render.Boundary) (*Project, error) {
 		p.File.Name = render.DefaultName(original)
 	}
 
+	p.writtenEntry = p.File.Entry
+	p.writtenUnits = slices.Clone(p.File.Units)
 	p.remoteCharts = p.File.ListRemoteCharts()
 	if p.Entry != "" {
 		p.declared = p.listDeclaredUnits()

@@ -47,11 +47,31 @@ func (l *loader) newScope() unread.Scope {
 	return s
 }
 
-// findUnreadFiles warns of the manifests and programs that the selected ones leave out.
+// findUnreadFiles warns of the files and inputs that have no effect, once for each.
 func (l *loader) findUnreadFiles(r *Result) diag.List {
-	if r.unread == nil {
-		r.unread = append(diag.List{}, l.searchUnreadFiles(r)...)
+	if r.unread != nil {
+		return slices.Clone(r.unread)
 	}
+
+	// A source file's own warning replaces the warning about its program.
+	found := l.dropIgnored(l.findIneffective(r))
+	isReported := map[string]bool{}
+	for _, d := range found {
+		isReported[d.Pos.File] = unread.IsCode(d.Pos.File)
+		if path.Base(d.Pos.File) == render.JsonnetMain {
+			isReported[path.Dir(d.Pos.File)] = true
+		}
+	}
+	searched := slices.DeleteFunc(l.searchUnreadFiles(r), func(d diag.Diagnostic) bool { return isReported[d.Pos.File] })
+
+	// For any other file, the search of the selected programs knows the more exact reason.
+	clear(isReported)
+	for _, d := range searched {
+		isReported[d.Pos.File] = true
+	}
+	found = slices.DeleteFunc(found, func(d diag.Diagnostic) bool { return isReported[d.Pos.File] })
+
+	r.unread = append(append(diag.List{}, searched...), found...)
 	return slices.Clone(r.unread)
 }
 
@@ -74,11 +94,9 @@ func (l *loader) searchUnreadFiles(r *Result) diag.List {
 	// Without a project file, policies are for --policy. Nested projects may list those above them.
 	_, err := fs.Stat(s.FS, path.Join(l.subdir, render.ProjectFile))
 	s.ReportPolicies = err == nil && len(l.listNested()) == 0
+	s.ReportValues = l.Entry == "" && len(l.writtenUnits) > 0
 
 	s.Programs, s.IsSubmodule = l.listAllPrograms(), l.isSubmodule
-	for _, t := range l.listAllTargets() {
-		s.Inputs = append(s.Inputs, lang.Program{Inputs: t.Inputs, Offers: t.Offers}.Given())
-	}
 	return l.dropIgnored(append(unread.FindFiles(s), l.findStrays(r)...))
 }
 

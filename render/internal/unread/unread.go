@@ -1,5 +1,5 @@
-// Package unread finds the programs, manifests and settings of a project that nothing
-// reads. It never evaluates a program or changes what is rendered.
+// Package unread finds the files and inputs of a project that reach no document and no test.
+// It never evaluates a program or changes what is rendered.
 package unread
 
 import (
@@ -30,14 +30,14 @@ type Scope struct {
 	EnterModules bool
 	// Programs are all those of the project, selected or not.
 	Programs []render.Options
-	// Inputs has the inputs of each program in each environment.
-	Inputs []map[string]string
 	// Reads are the files that evaluation has read.
 	Reads []lang.Read
 	// Exclude lists files and directories with another purpose.
 	Exclude []string
 	// ReportPolicies warns of the policy files that are not in Exclude.
 	ReportPolicies bool
+	// ReportValues warns of the unused values files of Programs outside of Trees too.
+	ReportValues bool
 	// Settings are for the tests and other programs that the search comes across.
 	Settings lang.Settings
 	// IsSubmodule is optional. It is asked about the empty directories in Trees.
@@ -51,7 +51,7 @@ type Inventory struct {
 	// Manifests are the files with API objects that no program or test reads.
 	Manifests []string
 	// Skipped has a warning for each file or directory that could not be searched,
-	// or that its package leaves out.
+	// and for unused policies, values files and patches.
 	Skipped diag.List
 }
 
@@ -98,8 +98,7 @@ type walker struct {
 	others []Program
 	// broken are the entries that cannot be outlined, so what they read is unknown.
 	broken []string
-	// excluded is about what counts as read: CUE reads the headers of its files, and
-	// an empty directory is listed.
+	// excluded has the warnings that hold even for what a program reads.
 	excluded diag.List
 	// extras is about values files and patches, which matter only if a program names
 	// them. referenced has the files that one does name.
@@ -150,12 +149,10 @@ func (w *walker) walkDir(dir string, top bool) {
 
 	tools := listTools(w.FS, dir, entries)
 	if !w.addPrograms(dir, tools, top) {
+		w.addValuesOfUnit(dir, tools, entries)
 		return
 	}
 	w.visited[dir] = true
-	if w.isInTree(dir) {
-		w.addExcludedCUEFiles(dir, entries)
-	}
 	for _, e := range entries {
 		switch name := path.Join(dir, e.Name()); {
 		case hasLanguage(tools, render.Helm) && slices.Contains(chartDirs, e.Name()):
@@ -163,11 +160,25 @@ func (w *walker) walkDir(dir string, top bool) {
 		case e.IsDir():
 			w.walkDir(name, false)
 		case hasLanguage(tools, render.Helm) && isValuesName(e.Name()):
-			w.extras = append(w.extras, newLimit(name, "looks like values for the chart in its directory, but no unit uses it", "list it under repository.charts in "+render.ProjectFile+", or under helm.values of a unit"))
+			w.extras = append(w.extras, describeValues(name))
 		case e.Type()&fs.ModeSymlink != 0:
 			w.followLink(name)
 		default:
 			w.addFile(name)
+		}
+	}
+}
+
+// addValuesOfUnit records the values files beside a chart that the project file lists.
+func (w *walker) addValuesOfUnit(dir string, tools []Program, entries []fs.DirEntry) {
+	if !w.ReportValues || w.entries[dir] == nil || !hasLanguage(tools, render.Helm) {
+		return
+	}
+
+	w.visited[dir] = true
+	for _, e := range entries {
+		if !e.IsDir() && isValuesName(e.Name()) {
+			w.extras = append(w.extras, describeValues(path.Join(dir, e.Name())))
 		}
 	}
 }

@@ -64,6 +64,10 @@ func DescribeProgram(p Program) diag.Diagnostic {
 	return newWarning(p.File, "is a "+string(p.Language)+" program, but no entry point includes it", "list it under units in "+render.ProjectFile)
 }
 
+func describeValues(name string) diag.Diagnostic {
+	return newLimit(name, "looks like values for the chart in its directory, but no unit uses it", "list it under repository.charts in "+render.ProjectFile+", or under helm.values of a unit")
+}
+
 // DescribeSparePatch says why a part of an object is not validated.
 func DescribeSparePatch(name string) diag.Diagnostic {
 	return newWarning(name, "looks like a patch, but no kustomization lists it", "add it to patches or resources, or remove it")
