@@ -59,11 +59,24 @@ func (l *loader) findIneffective(r *Result) diag.List {
 		return warnings
 	}
 
-	warnings = append(warnings, project.FindSources()...)
+	warnings = append(warnings, dropExplained(project.FindSources(), r.Programs)...)
 	if project.Extent == unread.Listed && l.discovery != nil && !project.IsPartial {
 		warnings = append(warnings, l.findUnlistedManifests(project)...)
 	}
 	return warnings
+}
+
+// dropExplained removes the warnings about files whose @if attribute has a warning already.
+func dropExplained(warnings diag.List, programs []why.Rendering) diag.List {
+	isExplained := map[string]bool{}
+	for _, p := range programs {
+		for _, m := range p.Bundle.InputUsage.Missed {
+			if !m.IsUnused {
+				isExplained[m.Warning.Pos.File] = true
+			}
+		}
+	}
+	return slices.DeleteFunc(warnings, func(d diag.Diagnostic) bool { return isExplained[d.Pos.File] })
 }
 
 // describeProject returns nil if the programs cannot be listed, which loading reports.
@@ -118,9 +131,14 @@ func classifyInput(bundles []*render.Bundle, name string) unread.InputUse {
 
 	use := unread.Undeclared
 	for _, b := range bundles {
-		if _, isDeclared := b.Inputs[name]; isDeclared && slices.Contains(b.InputUsage.Unused, name) {
+		_, isDeclared := b.Inputs[name]
+		hasWarning := slices.ContainsFunc(b.InputUsage.Missed, func(m lang.MissedInput) bool { return m.Input == name && !m.IsUnused })
+
+		switch {
+		case !isDeclared:
+		case slices.Contains(b.InputUsage.Unused, name) && !hasWarning:
 			use = max(use, unread.Unreferenced)
-		} else if isDeclared {
+		default:
 			use = unread.Used
 		}
 	}

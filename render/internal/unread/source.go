@@ -33,7 +33,7 @@ func (p *Project) FindSources() (warnings diag.List) {
 		return warnings
 	}
 
-	// The steps go from the cheapest to the dearest. Most projects need only the first.
+	// The steps go from the cheapest to the most expensive. Most projects need only the first.
 	for _, step := range []func(){s.addOwnPrograms, s.addPossiblePrograms, s.outlinePending, s.addOtherProjects, s.outlinePending} {
 		step()
 		s.unreached = slices.DeleteFunc(s.unreached, func(name string) bool { return s.read[name] || s.cue.Has(name) })
@@ -80,8 +80,15 @@ func (s *sourceSearch) addOwnPrograms() {
 
 	for _, name := range s.Policies {
 		if path.Ext(name) == ".cue" {
-			s.addEntry(name)
+			s.addPolicy(name)
 		}
+	}
+}
+
+// addPolicy adds a policy file, which is evaluated with its package.
+func (s *sourceSearch) addPolicy(name string) {
+	if err := s.cue.AddPackageOf(s.describeFile(name)); err != nil {
+		s.isPartial = true
 	}
 }
 
@@ -100,7 +107,7 @@ func (s *sourceSearch) addPossiblePrograms() {
 		isCUE := path.Ext(name) == ".cue"
 		switch {
 		case isCUE && isPolicy(s.FS, name):
-			entries[name] = true
+			s.addPolicy(name)
 		case s.Extent == Listed:
 		case path.Ext(name) == ".jsonnet":
 			entries[name] = true
@@ -234,7 +241,7 @@ func (s *sourceSearch) explain(name string) (reason, hint string) {
 	case path.Ext(name) == ".libsonnet":
 		return "is not imported by any program, policy or test", "import it, or remove it"
 	case !isCUE:
-		return "is not imported by any program or test, and is no unit", "import it, or " + listIt
+		return "is a jsonnet program, but no entry point includes it, and nothing imports it", "import it, or " + listIt
 	case s.Extent == Open:
 		return "", ""
 	case s.isBelowPackage(path.Dir(name)):
