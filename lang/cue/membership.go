@@ -100,7 +100,7 @@ func (m *Membership) addFiles(l *loader, files []*ast.File) error {
 	return problems.Err()
 }
 
-// addImport skips built-in and vendored packages, which import nothing of the user's.
+// addImport skips built-in, generated and downloaded packages, which import nothing of the user's.
 func (m *Membership) addImport(l *loader, spec *ast.ImportSpec) error {
 	text, _ := strconv.Unquote(spec.Path.Value) // the parser has checked it
 	key := packageKey{l.module, text}
@@ -112,16 +112,26 @@ func (m *Membership) addImport(l *loader, spec *ast.ImportSpec) error {
 
 	importPath := ast.ParseImportPath(l.dependencies.canonical(text))
 	dirs, owner := l.packageDirs(importPath)
-	if !owner.real || foreign(dirs[0]+"/") {
-		return nil
-	}
+	var files []*ast.File
+	for _, dir := range dirs {
+		if lang.IsWithin(l.locateCache(), dir) || lang.IsWithin(path.Join(l.module.root, "cue.mod", "gen"), dir) {
+			continue
+		}
+		if info, err := l.reader.Stat(dir); err != nil || !info.IsDir() {
+			continue
+		}
 
-	files, err := l.packageFiles(dirs[0], importPath.Qualifier, owner, newInputs(nil, nil), l.parse)
-	if err != nil {
-		return err
+		found, err := l.packageFiles(dir, importPath.Qualifier, owner, newInputs(nil, nil), l.parse)
+		if err != nil {
+			return err
+		}
+		files = append(files, found...)
 	}
 	return m.addFiles(l, files)
 }
+
+// List returns the files that are part of a program, sorted.
+func (m *Membership) List() []string { return slices.Sorted(maps.Keys(m.members)) }
 
 // Has reports whether a file is part of a program.
 func (m *Membership) Has(name string) bool { return m.members[name] }

@@ -34,7 +34,8 @@ func (p *Project) FindSources() (warnings diag.List) {
 	}
 
 	// The steps go from the cheapest to the most expensive. Most projects need only the first.
-	for _, step := range []func(){s.addOwnPrograms, s.addPossiblePrograms, s.outlinePending, s.addOtherProjects, s.outlinePending} {
+	steps := []func(){s.addOwnPrograms, s.addPossiblePrograms, s.outlinePending, s.addOtherProjects, s.outlinePending, s.addLinkTargets}
+	for _, step := range steps {
 		step()
 		s.unreached = slices.DeleteFunc(s.unreached, func(name string) bool { return s.read[name] || s.cue.Has(name) })
 		if len(s.unreached) == 0 {
@@ -142,6 +143,21 @@ func (s *sourceSearch) addOtherProjects() {
 			s.pending = append(s.pending, render.Options{FS: s.FS, Entry: name, Settings: s.findSettings(path.Dir(name))})
 		}
 	})
+}
+
+// addLinkTargets adds the files that programs have through symlinks.
+func (s *sourceSearch) addLinkTargets() {
+	reached := s.cue.List()
+	for name, isRead := range s.read {
+		if isRead && IsCode(name) {
+			reached = append(reached, name)
+		}
+	}
+
+	links := linkResolver{fsys: s.FS, known: map[string]string{}}
+	for _, name := range reached {
+		s.read[links.resolve(name, 0)] = true
+	}
 }
 
 // findSettings returns the import paths of the project that a directory belongs to.
