@@ -41,10 +41,10 @@ func TestOutline(t *testing.T) {
 		code  string
 		want  lang.Outline
 	}{
-		{entry: "c", want: lang.Outline{Files: []string{"c/a.cue", "c/debug.cue", "cue.mod/module.cue", "lib/x.cue", "more/x.cue"}, Inputs: []string{"b", "debug"}}},
+		{entry: "c", want: lang.Outline{Files: []string{"c/a.cue", "c/debug.cue", "cue.mod/module.cue", "lib/x.cue", "more/x.cue"}, Inputs: []string{"b", "debug"}, Unused: []string{"b"}}},
 		{entry: "d", want: lang.Outline{Files: []string{"cue.mod/module.cue", "d/a.cue", "lib/x.cue"}}},
-		{entry: "c/a_test.cue", want: lang.Outline{Files: []string{"c/a.cue", "c/a_test.cue", "c/debug.cue", "cue.mod/module.cue", "fixture/x.cue", "lib/x.cue", "more/x.cue"}, Inputs: []string{"b", "debug"}}},
-		{entry: "j", want: lang.Outline{Files: []string{"j/l.libsonnet", "j/main.jsonnet", "j/t.txt", "n.libsonnet"}, Inputs: []string{"env", "region", "size", "zone"}}},
+		{entry: "c/a_test.cue", want: lang.Outline{Files: []string{"c/a.cue", "c/a_test.cue", "c/debug.cue", "cue.mod/module.cue", "fixture/x.cue", "lib/x.cue", "more/x.cue"}, Inputs: []string{"b", "debug"}, Unused: []string{"b"}}},
+		{entry: "j", want: lang.Outline{Files: []string{"j/l.libsonnet", "j/main.jsonnet", "j/t.txt", "n.libsonnet"}, Inputs: []string{"env", "region", "size", "zone"}, Unused: []string{"env", "size"}}},
 		{entry: "computed.jsonnet", want: lang.Outline{Files: []string{"computed.jsonnet", "n.libsonnet"}, Inputs: []string{"zone"}, Any: true}},
 		{entry: "cycle/a.jsonnet", want: lang.Outline{Files: []string{"cycle/a.jsonnet", "cycle/b.libsonnet"}}},
 		{entry: "expression/a.jsonnet", code: "import 'n.libsonnet'", want: lang.Outline{Files: []string{"expression/a.jsonnet", "n.libsonnet"}, Inputs: []string{"x", "zone"}}},
