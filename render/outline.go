@@ -6,6 +6,7 @@ import (
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/cue"
 	"github.com/writ-dev/writ/lang/jsonnet"
+	"github.com/writ-dev/writ/lang/split"
 	"github.com/writ-dev/writ/lang/tool"
 	"github.com/writ-dev/writ/lang/yaml"
 	"github.com/writ-dev/writ/stdlib"
@@ -14,6 +15,9 @@ import (
 // Outliner tells what programs may read and which inputs they may take, without
 // evaluating them. It is not for concurrent use.
 type Outliner struct {
+	// Store, if set, keeps the outlines of CUE programs between runs.
+	Store split.Store
+
 	cue     cue.Outliner
 	jsonnet jsonnet.Outliner
 }
@@ -43,6 +47,7 @@ func (x *Outliner) outlineProgram(o Options) (lang.Outline, error) {
 	case Kustomize:
 		return tool.Kustomization{Dir: o.Entry, Overrides: o.Settings.Overrides}.Outline(lang.NewReader(p))
 	case CUE:
+		x.cue.Store = x.Store
 		return x.cue.Outline(p)
 	case Jsonnet:
 		return x.jsonnet.Outline(p)

@@ -24,6 +24,9 @@ func (l *loader) findUnreadSettings() diag.List {
 func (l *loader) newScope() unread.Scope {
 	s := unread.Scope{FS: l.root.FS(), Settings: l.resolveSettings()}
 	s.Exclude = slices.Concat(l.listSupportPaths(), l.listNested(), l.listExcluded(), s.Settings.Search, []string{s.Settings.Modules})
+	if l.session != nil {
+		s.Store = l.session
+	}
 	for _, name := range l.listPatchFiles() {
 		s.Exclude = append(s.Exclude, path.Join(l.subdir, name))
 	}

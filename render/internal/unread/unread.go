@@ -11,6 +11,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/split"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -20,6 +21,8 @@ const Code = "UnreadFile"
 
 // Scope describes a search. All paths are relative to FS, the module root.
 type Scope struct {
+	// Store, if set, keeps outlines between runs.
+	Store split.Store
 	FS fs.FS
 	// Dirs are searched recursively, except for other projects and programs.
 	Dirs []string
@@ -284,7 +287,7 @@ func (w *walker) addFile(name string) {
 // outlinePrograms adds the files that are read only in another environment, by an
 // unselected unit, by another program or by a test.
 func (w *walker) outlinePrograms() {
-	var outliner render.Outliner
+	outliner := render.Outliner{Store: w.Store}
 	add := func(o render.Options, self string) {
 		outline, err := outliner.Outline(o)
 		entry, _ := lang.ResolveEntry(w.FS, o.Entry)
