@@ -60,7 +60,8 @@ func (l *loader) findIneffective(r *Result) diag.List {
 	}
 
 	warnings = append(warnings, dropExplained(project.FindSources(), r.Programs)...)
-	if project.Extent == unread.Listed && l.discovery != nil && !project.IsPartial {
+	r.isFullyListed = project.Extent == unread.Listed && !project.IsPartial
+	if r.isFullyListed && l.discovery != nil {
 		warnings = append(warnings, l.findUnlistedManifests(project)...)
 	}
 	return warnings
@@ -148,13 +149,15 @@ func classifyInput(bundles []*render.Bundle, name string) unread.InputUse {
 	return use
 }
 
-// findUnlistedManifests warns of the manifests that DIR/... checks, but that no unit renders.
+// findUnlistedManifests warns of the manifests, charts and kustomizations that DIR/... checks,
+// but that no unit renders.
 func (l *loader) findUnlistedManifests(p *unread.Project) diag.List {
 	s := l.newScope()
 	s.Trees = nil
 	s.Dirs = []string{l.subdir}
 	s.Reads = p.Reads
 	s.Exclude = slices.Concat(s.Exclude, p.Exclude, []string{"lib"})
+	l.reportTools(&s)
 
 	isListed := map[string]bool{}
 	for _, t := range p.Targets {
@@ -169,4 +172,14 @@ func (l *loader) findUnlistedManifests(p *unread.Project) diag.List {
 		}
 	}
 	return unread.FindFiles(s)
+}
+
+// reportTools extends a search to the charts and kustomizations that writ.yaml does not name.
+func (l *loader) reportTools(s *unread.Scope) {
+	s.ReportTools = true
+
+	repository := l.readRepository()
+	for _, release := range repository.Releases {
+		s.Exclude = append(s.Exclude, path.Join(l.subdir, release.Chart))
+	}
 }

@@ -46,6 +46,9 @@ type Result struct {
 	reads  []lang.Read // those made outside of programs
 	// unread caches findUnreadFiles.
 	unread diag.List
+	// isFullyListed means that writ.yaml lists all programs, and that all have been rendered.
+	// It is set by findIneffective.
+	isFullyListed bool
 	// delegated is the result of ListDelegated.
 	delegated []string
 }

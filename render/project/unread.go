@@ -99,6 +99,10 @@ func (l *loader) searchUnreadFiles(r *Result) diag.List {
 	s.ReportPolicies = err == nil && len(l.listNested()) == 0
 	s.ReportValues = l.Entry == "" && len(l.writtenUnits) > 0
 
+	if r.isFullyListed && l.discovery == nil {
+		l.reportTools(&s)
+	}
+
 	s.Programs, s.IsSubmodule = l.listAllPrograms(), l.isSubmodule
 	return l.dropIgnored(append(unread.FindFiles(s), l.findStrays(r)...))
 }

@@ -21,9 +21,9 @@ const Code = "UnreadFile"
 
 // Scope describes a search. All paths are relative to FS, the module root.
 type Scope struct {
+	FS fs.FS
 	// Store, if set, keeps outlines between runs.
 	Store split.Store
-	FS fs.FS
 	// Dirs are searched recursively, except for other projects and programs.
 	Dirs []string
 	// Trees are the directories of DIR/... entries. In them, other projects and
@@ -41,6 +41,9 @@ type Scope struct {
 	ReportPolicies bool
 	// ReportValues warns of the unused values files of Programs outside of Trees too.
 	ReportValues bool
+	// ReportTools lists the charts and kustomizations outside of Trees too. Reads must then be
+	// those of all programs.
+	ReportTools bool
 	// Settings are for the tests and other programs that the search comes across.
 	Settings lang.Settings
 	// IsSubmodule is optional. It is asked about the empty directories in Trees.
@@ -49,7 +52,7 @@ type Scope struct {
 
 // Inventory is what a search finds besides Scope.Programs.
 type Inventory struct {
-	// Programs are those in Scope.Trees.
+	// Programs are those in Scope.Trees, and those that Scope.ReportTools asks for.
 	Programs []Program
 	// Manifests are the files with API objects that no program or test reads.
 	Manifests []string
@@ -224,7 +227,14 @@ func (w *walker) addPrograms(dir string, tools []Program, top bool) bool {
 	if len(programs) == 0 || programs[0].Language != render.Helm && (top || isEntry(detected)) {
 		return true
 	}
-	w.others = append(w.others, programs[0])
+
+	other := programs[0]
+	w.others = append(w.others, other)
+
+	isTool := other.Language == render.Helm || other.Language == render.Kustomize
+	if w.ReportTools && isTool && w.entries[dir] == nil {
+		w.found.Programs = append(w.found.Programs, other)
+	}
 	return false
 }
 
