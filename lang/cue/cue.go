@@ -27,6 +27,8 @@
 // value is unified from several places its position is that of the concrete
 // one, and a place in the user's files rather than one in the library.
 //
+// Of the defaults that several packages mark for a field, the importer's wins; see DESIGN.md.
+//
 // Splitter evaluates the fields of a package apart, for lang/split. Tests, a path as an
 // Expression and Program.OnlyExplained evaluate only the fields that they need.
 //
@@ -182,6 +184,7 @@ func (l *loader) result(v, needed cue.Value) (*lang.Result, error) {
 		if err != nil {
 			return nil, err
 		}
+		faults = append(faults, l.checkTestDefaults(v, value, faults)...)
 		faults = append(l.exportConstraints(v, value, faults), l.findOptionalExpectations(v, value)...)
 		return &lang.Result{Value: value, Reads: l.reader.Reads(), CRLFFiles: l.reader.ListCRLFFiles(), Inputs: l.inputs.used(), Faults: faults}, nil
 	}
@@ -192,7 +195,13 @@ func (l *loader) result(v, needed cue.Value) (*lang.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &lang.Result{Value: value, Reads: l.reader.Reads(), CRLFFiles: l.reader.ListCRLFFiles(), Inputs: l.inputs.used(), InputUsage: l.describeInputUsage(), Explained: l.explain(v, value), Warnings: l.findLostFields(needed, value, &referenceIndex{loader: l})}, nil
+
+	explained := l.explain(v, value)
+	warnings := l.findLostFields(needed, value, &referenceIndex{loader: l})
+	if conflicts := l.checkDefaults(needed, "", warnings); len(conflicts) > 0 {
+		return nil, conflicts.Err()
+	}
+	return &lang.Result{Value: value, Reads: l.reader.Reads(), CRLFFiles: l.reader.ListCRLFFiles(), Inputs: l.inputs.used(), InputUsage: l.describeInputUsage(), Explained: explained, Warnings: warnings}, nil
 }
 
 // cover tells what of the program the result is made of. Without a result

@@ -289,7 +289,7 @@ func noteText(message string, p diag.Position) string {
 	case foreign(p.File):
 		return "required by the imported package here"
 	case strings.Contains(message, "conflicting values"):
-		return "the other side of the conflict"
+		return otherSide
 	}
 	return "involved here"
 }
@@ -335,7 +335,7 @@ func classify(message string) (code, hint string) {
 	}
 	switch {
 	case strings.Contains(message, "conflicting values"):
-		return "CUE002", "keep one of the two values, or mark one as a default: *value | type"
+		return conflictCode, conflictHint
 	case strings.Contains(message, "incomplete value"):
 		return "CUE003", "give the field a concrete value"
 	case strings.Contains(message, "unresolved disjunction"):

@@ -1,45 +1,55 @@
 package cue
 
 import (
+	"cmp"
 	"fmt"
-	"regexp"
+	"slices"
 	"strings"
 
 	"cuelang.org/go/cue"
-	"cuelang.org/go/cue/ast"
 
 	"github.com/writ-dev/writ/lang/diag"
 )
 
 // This file reports an option that the library accepts and a team's template rejects.
 
-var (
-	violatedBound = regexp.MustCompile(`\(out of bound ([<>]=?|!=)(.+)\)$`)
-	boundNames    = map[string]string{"<": "less than", "<=": "at most", ">": "more than", ">=": "at least", "!=": "other than"}
-)
+var boundNames = map[cue.Op]string{
+	cue.LessThanOp:         "less than",
+	cue.LessThanEqualOp:    "at most",
+	cue.GreaterThanOp:      "more than",
+	cue.GreaterThanEqualOp: "at least",
+	cue.NotEqualOp:         "other than",
+	cue.RegexMatchOp:       "a string that matches",
+	cue.NotRegexMatchOp:    "a string that does not match",
+}
 
-// diagnoseTeamConstraint returns one error in place of those of each alternative, if e is
-// the summary of a failed disjunction.
-func diagnoseTeamConstraint(e located) (diag.Diagnostic, bool) {
-	format, _ := e.Msg()
+// diagnoseTeamConstraint returns one error in place of those of each alternative, and of
+// the library's rejection, if e is about a failed disjunction.
+func (l *loader) diagnoseTeamConstraint(e located) (diag.Diagnostic, bool) {
 	field, ok := e.findVertex(0)
-	if !ok || !strings.Contains(format, "empty disjunction") || !field.isDeclaredByLibrary() {
+	if !ok || !l.isFailedDisjunction(e) || !field.isDeclaredByLibrary() {
 		return diag.Diagnostic{}, false
 	}
 
-	given, ok := findGivenValue(field)
-	if !ok || !findLiteralPosition(given).IsValid() || !isAcceptedByLibrary(field, given) {
+	operands := field.listOperands()
+	values := listDistinct(listConcreteScalars(operands))
+	if len(values) != 1 || !values[0].pos.IsValid() || !isAcceptedByLibrary(field, values[0].value) {
 		return diag.Diagnostic{}, false
 	}
+	given := values[0]
 
-	isOwn := func(source ast.Node) bool { return !isInLibrary(source) }
-	for source, constraint := range field.evaluateConjuncts(isOwn) {
-		if want := describeViolation(constraint, given); want != "" {
+	for _, constraint := range operands {
+		source := constraint.Source()
+		if source == nil || isInLibrary(source) {
+			continue
+		}
+
+		if want := describeViolation(constraint, given.value); want != "" {
 			return diag.Diagnostic{
 				Code:    "CUE011",
-				Pos:     findLiteralPosition(given),
+				Pos:     given.pos,
 				Path:    jsonPath(e.path),
-				Message: fmt.Sprintf("must be %s, not %s", want, summarizeValue(given)),
+				Message: fmt.Sprintf("must be %s, not %s", want, summarizeValue(given.value)),
 				Notes:   []diag.Note{{Pos: position(source.Pos()), Text: "required here"}},
 				Hint:    "change the value, or relax the constraint",
 			}, true
@@ -50,22 +60,41 @@ func diagnoseTeamConstraint(e located) (diag.Diagnostic, bool) {
 
 // describeViolation returns what a constraint requires of given, or "" if it accepts it.
 func describeViolation(constraint, given cue.Value) string {
-	err := constraint.Unify(given).Err()
-	if err == nil || constraint.Err() != nil {
+	if constraint.Unify(given).Err() == nil || constraint.Err() != nil {
 		return ""
 	}
 
 	var allowed []string
 	for _, alternative := range splitOperands(constraint, cue.OrOp, maxExpansions) {
-		bound := violatedBound.FindStringSubmatch(fmt.Sprint(alternative.Unify(given).Err()))
-		switch {
-		case alternative.IsConcrete():
-			allowed = append(allowed, summarizeValue(alternative))
-		case bound != nil:
-			allowed = append(allowed, boundNames[bound[1]]+" "+bound[2])
-		default:
+		want := describeAlternative(alternative, given)
+		if want == "" {
 			return "a value that its constraint allows"
 		}
+		allowed = append(allowed, want)
 	}
-	return strings.Join(allowed, " or ")
+	return strings.Join(slices.Compact(allowed), " or ")
+}
+
+// describeAlternative returns the value, kind or bound for which an alternative rejects given,
+// or "" if it has another reason.
+func describeAlternative(alternative, given cue.Value) string {
+	// Of a disjunction whose default another alternative admits, only that alternative remains.
+	if op, remaining := alternative.Expr(); op == cue.NoOp && len(remaining) == 1 {
+		alternative = remaining[0]
+	}
+
+	if alternative.IsConcrete() {
+		return summarizeValue(alternative)
+	}
+	if kind := alternative.IncompleteKind(); kind&given.Kind() == 0 {
+		return cmp.Or(kindNames[kind.String()], kind.String())
+	}
+
+	for _, operand := range splitOperands(alternative, cue.AndOp, maxExpansions) {
+		op, limits := operand.Expr()
+		if name := boundNames[op]; name != "" && len(limits) == 1 && operand.Unify(given).Err() != nil {
+			return name + " " + summarizeValue(limits[0])
+		}
+	}
+	return ""
 }

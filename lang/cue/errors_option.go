@@ -32,6 +32,7 @@ func (l *loader) diagnoseErrors(all []located, v cue.Value) (list diag.List) {
 	var others diag.List
 	byApp := map[coreNode][]appError{}
 	explained := map[string]bool{} // the paths that violate a team's constraint
+	conflicts, all := l.extractConflicts(all, v)
 	for _, e := range all {
 		d := l.diagnostic(l.moveToOwner(e, v), v)
 		if explained[d.Path] {
@@ -54,7 +55,7 @@ func (l *loader) diagnoseErrors(all []located, v cue.Value) (list diag.List) {
 		if !isDerived {
 			l.describeWrongValue(&d, e)
 			blameUnknownParent(&d, e)
-			if violation, ok := diagnoseTeamConstraint(e); ok {
+			if violation, ok := l.diagnoseTeamConstraint(e); ok {
 				d = violation
 				explained[d.Path] = true
 			}
@@ -78,7 +79,7 @@ func (l *loader) diagnoseErrors(all []located, v cue.Value) (list diag.List) {
 		}
 		return involvesLibrary(d) && slices.ContainsFunc(list, isCause)
 	})
-	return append(list, others...)
+	return slices.Concat(conflicts, list, others)
 }
 
 // moveToOwner gives an error that the library raises in the copy of a document the path

@@ -52,6 +52,7 @@ func (t *tracer) conjuncts(v cue.Value) []conjunct {
 		if f, ok := part.Source().(*ast.Field); ok {
 			field = f
 		}
+		part = skipDelay(part)
 		op, parts := t.apart(part)
 		if op == cue.AndOp && depth < maxTraceDepth {
 			for _, p := range parts {

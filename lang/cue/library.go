@@ -21,8 +21,6 @@ import (
 var (
 	// interpolation is what CUE puts before the error of an interpolated value.
 	interpolation = regexp.MustCompile(`^(invalid interpolation: ([^\s:]+: )?)+`)
-	// conflictingStrings is a conflict between two values, not between a value and its type.
-	conflictingStrings = regexp.MustCompile(`^conflicting values ".*" and ".*"$`)
 	// renderedSuffix matches a path that continues into an app's documents or hidden fields.
 	renderedSuffix = regexp.MustCompile(`^(.+?)\.(?:documents\b|_).*`)
 	// leadingPath is the field that a message of the library starts with.
@@ -256,9 +254,6 @@ func (l *loader) withoutConsequences(list diag.List) diag.List {
 	causes := func(cause, d diag.Diagnostic) bool {
 		if isInterpolated(cause) && !isInterpolated(d) {
 			return cause.Pos == d.Pos || slices.ContainsFunc(cause.Notes, func(n diag.Note) bool { return n.Pos == d.Pos })
-		}
-		if d.Code == "CUE011" && cause.Code == "CUE002" && cause.Path == d.Path { // the user's own values conflict
-			return !involvesLibrary(cause) || cause.Pos == d.Pos && conflictingStrings.MatchString(cause.Message)
 		}
 		owner, _, isHidden := strings.Cut(d.Path, "._")
 		return isHidden && owner != "" && strings.HasPrefix(cause.Path, owner+".") && !strings.Contains(cause.Path, "._") && !isInterpolated(d)

@@ -30,6 +30,7 @@ type loader struct {
 	// dependencies are the modules that the main one depends on.
 	dependencies dependencies
 	files        map[string]*ast.File
+	layers       layers
 	meter        *meter       // nil when coverage is not asked for
 	kept         *kept        // nil when nothing is shared with other programs
 	syntax       *syntaxCache // may be nil
@@ -139,6 +140,7 @@ func (l *loader) entry() (*build.Instance, error) {
 		return inst, err
 	}
 
+	l.layers = findLayers(inst)
 	if l.syntax != nil {
 		l.syntax.trim()
 	}

@@ -29,7 +29,7 @@ func (l *loader) findLostFields(v cue.Value, exported lang.Value, references *re
 		return nil
 	}
 
-	f := lostFinder{exported: exported, references: references, replaced: map[vertex]diag.List{}, validDefaults: map[defaultKey]bool{}}
+	f := lostFinder{layers: &l.layers, exported: exported, references: references, replaced: map[vertex]diag.List{}, validDefaults: map[defaultKey]bool{}}
 	f.visitExported(newVertex(v), "")
 	return lang.SortWarnings(f.found)
 }
@@ -44,6 +44,7 @@ func (l *loader) importsLibrary() bool {
 }
 
 type lostFinder struct {
+	layers     *layers
 	exported   lang.Value
 	references *referenceIndex
 	// replaced caches listReplacedSettings.
@@ -150,6 +151,9 @@ func (f *lostFinder) checkApp(app vertex, path string, isExported bool) {
 		switch {
 		case !o.isUnknown():
 			warnings := f.checkDefault(o, steps)
+			if len(warnings) == 0 {
+				warnings = f.layers.checkLayeredDefault(o, steps)
+			}
 			if len(warnings) == 0 && !isExported {
 				warnings = checkResolved(o, steps)
 			}

@@ -18,7 +18,7 @@ func parseFile(name string, data []byte, options ...parser.Option) (*ast.File, e
 }
 
 // libraryPriority makes the library's defaults yield to those of other files, whose
-// priority is 0. Two different defaults of the same priority cancel each other.
+// priority is 0 or their rank. Two different defaults of the same priority cancel each other.
 const libraryPriority = -1
 
 // normalizeSource returns UTF-8 with LF line endings. CUE discards carriage returns

@@ -126,6 +126,12 @@ func (v vertex) isUnresolved() bool {
 	return !node.Default().IsConcrete()
 }
 
+// hasAlternatives reports whether v is a disjunction with a default.
+func (v vertex) hasAlternatives() bool {
+	node := unwrapNode(v.node).DerefValue()
+	return node.BaseValue != nil && !node.IsList() && node.Default() != node
+}
+
 // findError returns the error that v is, or nil.
 func (v vertex) findError() cueerrors.Error {
 	if failure := unwrapNode(v.node).DerefValue().Bottom(); failure != nil {

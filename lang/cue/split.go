@@ -121,9 +121,9 @@ func (s *Splitter) load(p lang.Program) (diag.Note, error) {
 		return describeObstacle(d.graph.Unsplit()), nil
 	}
 
-	if compile(k.context, inst) != nil {
+	if l.compile(k.context, inst) != nil {
 		s.whole.kept = nil
-		v := k.context.BuildInstance(inst)
+		v := l.build(k.context, inst)
 		_, err := l.result(v, v)
 		return diag.Note{}, l.reader.NoteCRLFFiles(err)
 	}
@@ -182,10 +182,11 @@ func (d *dividedPackage) describeParts() (parts []split.Part, unkeyed *fieldgrap
 	parts = make([]split.Part, len(d.graph.Parts()))
 	groupSizes := make([]int, len(parts))
 	spans := 0
+	layers := d.loader.layers.digest(d.instance)
 
 	for i, p := range d.graph.Parts() {
 		footprint := d.graph.Trace(p)
-		parts[i].Key = footprint.Key
+		parts[i].Key = extendKey(footprint.Key, layers)
 		parts[i].Lines = footprint.ListLines()
 		if container := p.Container(); container != nil {
 			parts[i].Container = container.Index

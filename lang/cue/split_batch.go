@@ -117,6 +117,9 @@ func (s subset) exportParts(parts []*fieldgraph.Part) (*split.Outcome, error) {
 		}
 
 		result, isCertain := s.exportPart(v, p)
+		if conflicts := s.loader.checkDefaults(v, "", result.Warnings); len(conflicts) > 0 {
+			return &split.Outcome{Obstacle: diag.Note{Pos: conflicts[0].Pos, Text: "a field has conflicting defaults"}}, nil
+		}
 
 		footprint := s.graph.Trace(p)
 		spans := map[diag.Position]int{}

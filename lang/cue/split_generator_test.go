@@ -30,7 +30,13 @@ var grammar = map[string][]string{
 		"let l = <number>\n\tw: l", "{<option>: <number>}", "tags: [string]: <=<digit>0",
 		"tags: {if <condition> {c<digit>: 1}}", "tags: *{k1: 1} | {k2: 2}", "for k, v in <struct>.tags {tags: (k + k): v}",
 	},
-	"body":   {"{<member>}", "{\n\t<member>\n\t<member>\n}", "#T & {<member>}", "{#T, <member>}", "{<member>} & lib.#Open", "V={w: V.x}"},
+	"body":  {"{<member>}", "{\n\t<member>\n\t<member>\n}", "#T & {<member>}", "{#T, <member>}", "{<member>} & lib.#Open", "V={w: V.x}"},
+	"layer": {"company.#Tier", "team.#Tier", "team.#Tier", "team.#Tier & rival.#Tier", "company.#Tier & rival.#Tier"},
+	"tier":  {"size: *<digit> | int", "size: int | *<number>", "size: <number>", "size: <3", "limits: cpu: *<digit> | int", `tags: *["<name>"] | [...string]`, "on: *true | bool"},
+	"layered": {
+		"l<new>: <layer>", "l<new>: <layer> & {<tier>}", "l<digit>x: <layer> & {<tier>}", "l<digit>x: {<tier>}", "l<new>: {<layer>, <tier>}",
+		"l<new>: (<layer> & {<tier>}).size + 1", "_l<new>: <layer> & {<tier>}\nl<same>: \"\\(_l<same>.size)\"",
+	},
 	"target": {"<name>", "<name>", `"<name>"`, "apps: <name>", "apps: <name>", "_h", "_all: <name>", "teams: t: <name>"},
 	"declaration": {
 		"<target>: <body>", "<target>: <body>", "<target>: <body>", "<target>: <option>: <number>", "<target>: tags: k<digit>: <digit>",
@@ -43,6 +49,7 @@ var grammar = map[string][]string{
 		`"\(_key)": <body>`, "{<target>: <body>}", "_assert<new>: <number> & <20", "let L<new> = <number>\nn<same>: L<same>",
 		"A<new>=\"q-<same>\": <number>\nn<same>: A<same>", "_n: <digit>", "_settings: <name>: <digit>", "_settings: {if <condition> {e: 1}}",
 		"#T: {tags: k<digit>: 1, ...}", `"_h": <digit>`, "t<new>: *1 | int @tag(size,type=int)", "<mistake>", "<rare>",
+		"<layered>", "<layered>", "<layered>", "<layered>",
 		"n<new>: [for k, _ in apps {k}]", "n<new>: json.Marshal(apps)", "n<new>: (#T & <body>).sum", "n<new>: close({v: <number>})",
 		"<target>: tags: {k<digit>: _, j<digit>: 1} & {[string]: *1 | int}", "<target>: list: [for k, _ in <struct>.tags {k}]",
 	},
@@ -57,7 +64,9 @@ var grammar = map[string][]string{
 		"replicas: <number>", "env: E<digit>: _env", `env: R<digit>: "\(<app>.replicas)"`, "dependencies: d<digit>: service: <app>.address.http",
 		"ports: p<digit>: port: 9<digit>", `namespace: "n<digit>"`, "labels: <app>.labels", "replica: 2", "team: _env", "gracePeriod: _env",
 		"resources: limits: _set.value.limits", "replicas: *<digit> | int", `configDir: "/c"`, "env: DIR: <app>.configDir",
+		"<appLayer>", "<appLayer>", `env: LEVEL: *"<name>" | string`, `env: LEVEL: "<name>"`, "replicas: <digit>",
 	},
+	"appLayer":       {"company.#Options", "team.#Options", "team.#Options", "rival.#Options"},
 	"appDeclaration": {"<app>: <appOption>", "<app>: <appOption>", "n<new>: <app>.documents.deployment", "n<new>: <app>.team", "<declaration>"},
 
 	// The tables have an entry for each <name>.
@@ -137,6 +146,13 @@ var baseApps = []string{
 	`_db: {app.#StatefulApp, name: "db", image: "db:1", replica: 2, ports: http: port: 82}`, "db: _db.documents",
 	`_set: app.#Environment & {name: _env, all: limits: {cpu: "1", memory: "1Gi"}, of: {dev: {}, prod: limits: cpu: "2"}}`,
 }
+
+// layerFormat takes a package's name, its import, what it builds on, and its default.
+const layerFormat = `package %[1]s
+%[2]s
+#Tier: %[3]s & {size: *%[5]d | int, limits: cpu: *%[5]d | int, tags: *["%[1]s"] | [...string], on: *false | bool}
+#Options: %[4]s & {replicas: *%[5]d | int, env: {LEVEL: *"%[1]s" | string, ...}, ...}
+`
 
 var symbolPattern = regexp.MustCompile(`<[a-zA-Z]+>`)
 
@@ -235,7 +251,7 @@ func (s packageState) formatFile(file int) string {
 	}
 
 	head := "@extern(embed)\npackage p\n"
-	for _, path := range []string{"encoding/json", "example.test/lib", "writ.dev/app", "struct"} {
+	for _, path := range []string{"encoding/json", "example.test/lib", "example.test/company", "example.test/team", "example.test/rival", "writ.dev/app", "struct"} {
 		if strings.Contains(body.String(), path[strings.LastIndex(path, "/")+1:]+".") {
 			head += fmt.Sprintf("import %q\n", path)
 		}
@@ -249,6 +265,10 @@ func (s packageState) buildProgram() lang.Program {
 		"data.json":          {Data: fmt.Appendf(nil, `{"n": %d, "numbers": {"a": 1, "b": %[1]d, "c": 3, "d": 1}}`, s.embedded)},
 		"table.yaml":         {Data: fmt.Appendf(nil, tableFormat, strings.Repeat("# comment\n", s.comments), s.embedded, s.imported)},
 		"lib/lib.cue":        {Data: fmt.Appendf(nil, "package lib\nn: %d\n#Open: {...}\nvalue: {x: n, y: 1, z: 1, sum: 2, tags: {}}\n", s.imported)},
+
+		"company/company.cue": {Data: fmt.Appendf(nil, layerFormat, "company", "", "_", "_", s.imported)},
+		"team/team.cue":       {Data: fmt.Appendf(nil, layerFormat, "team", `import "example.test/company"`, "company.#Tier", "company.#Options", 2)},
+		"rival/rival.cue":     {Data: fmt.Appendf(nil, layerFormat, "rival", "", "_", "_", 1)},
 	}
 	for i := range generatedFiles {
 		files[fmt.Sprintf("f%d.cue", i)] = &fstest.MapFile{Data: []byte(s.formatFile(i))}

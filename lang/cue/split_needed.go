@@ -16,7 +16,7 @@ import (
 func (l *loader) buildNeeded(c *cue.Context, inst *build.Instance) (v, needed cue.Value) {
 	d, parts := l.findNeededParts(c, inst)
 	if d == nil {
-		v = c.BuildInstance(inst)
+		v = l.build(c, inst)
 		return v, v
 	}
 
@@ -46,7 +46,7 @@ func (s subset) indexPrunedFiles() map[*ast.File]bool {
 // findNeededParts returns nil if the whole package must be evaluated.
 func (l *loader) findNeededParts(c *cue.Context, inst *build.Instance) (*dividedPackage, []*fieldgraph.Part) {
 	paths := listNeededPaths(l.program)
-	if len(paths) == 0 || compile(c, inst) != nil {
+	if len(paths) == 0 || l.compile(c, inst) != nil {
 		return nil, nil
 	}
 	d, _ := l.divide(c, inst)

@@ -51,7 +51,7 @@ func (d *dividedPackage) evaluate(parts []*fieldgraph.Part, extent fieldgraph.Ex
 
 	inst := *d.instance
 	inst.Files = pruned.Files
-	return subset{d, &inst, d.context.BuildInstance(&inst), pruned.Covered}
+	return subset{d, &inst, d.loader.build(d.context, &inst), pruned.Covered}
 }
 
 // release makes the value unusable.
