@@ -154,7 +154,7 @@ func (l *loader) describeConflictingDefaults(field vertex, operands []cue.Value)
 	value := field.toValue()
 	allowed := slices.DeleteFunc(defaults, func(d placedValue) bool { return !agree(value, d.value) })
 	highest := l.layers.selectHighest(allowed)
-	if chosen, _ := value.Default(); !field.isUnresolved() && l.layers.allowChoice(highest, chosen) {
+	if chosen, _ := selectDefault(value); !field.isUnresolved() && l.layers.allowChoice(highest, chosen) {
 		return diag.Diagnostic{}, false
 	}
 

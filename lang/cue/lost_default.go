@@ -84,7 +84,7 @@ func isConstant(x ast.Expr) bool {
 // declaresValidDefault is also true for a declaration without a default.
 func declaresValidDefault(field vertex, declaration ast.Node) bool {
 	for _, conjunct := range field.evaluateConjuncts(func(source ast.Node) bool { return source == declaration }) {
-		if preferred, ok := conjunct.Default(); ok && !isAcceptedByLibrary(field, preferred) {
+		if preferred, ok := selectDefault(conjunct); ok && !isAcceptedByLibrary(field, preferred) {
 			return false
 		}
 	}
@@ -104,7 +104,7 @@ func describeRejectedDefault(rejected cue.Value) string {
 // where it is written. The position is invalid if there is none.
 func findRejectedDefault(field vertex) (cue.Value, diag.Position) {
 	for source, conjunct := range field.evaluateConjuncts(mayHaveDefault) {
-		preferred, ok := conjunct.Default()
+		preferred, ok := selectDefault(conjunct)
 		if !ok || !preferred.IsConcrete() || field.includes(newVertex(preferred)) {
 			continue
 		}

@@ -92,7 +92,7 @@ func listDefaults(operands []cue.Value) (defaults []placedValue) {
 			continue
 		}
 
-		chosen, ok := operand.Default()
+		chosen, ok := selectDefault(operand)
 		if !ok {
 			continue
 		}
@@ -116,6 +116,16 @@ func listDefaults(operands []cue.Value) (defaults []placedValue) {
 		}
 	}
 	return defaults
+}
+
+// selectDefault returns the default of v as data. The result of Value.Default is evaluated
+// again when it is unified, from expressions that know nothing of layers.
+func selectDefault(v cue.Value) (cue.Value, bool) {
+	chosen, ok := v.Default()
+	if ok && chosen.IsConcrete() {
+		chosen = chosen.Eval()
+	}
+	return chosen, ok
 }
 
 // listDistinct keeps the first of equal values.
