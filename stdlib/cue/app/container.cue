@@ -115,10 +115,9 @@ _#Auxiliary: {
 	// field is the path of a field of the pod, such as "metadata.name".
 	field?: string
 
-	// A conflict lets an app replace a default of another kind.
-	_check: {
-		if len([for k, _ in Source if k == "secret" || k == "configMap" || k == "field" {k}]) > 1 {error("needs exactly one of secret, configMap and field")}
-	}
+	// A conflict lets an app replace a default of another kind. In a field of its own, the
+	// check would keep CUE from merging equal alternatives, which then multiply.
+	if len([for k, _ in Source if k == "secret" || k == "configMap" || k == "field" {k}]) > 1 {error("needs exactly one of secret, configMap and field")}
 }
 
 // #KeyRef is a key in a Secret or ConfigMap.
