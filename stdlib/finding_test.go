@@ -108,7 +108,7 @@ func TestErrorsNameTheCause(t *testing.T) {
 		{`web: app.#App & {BASE,^replicas: >=2 HERE}`, "incomplete value;"},
 		{`web: app.#App & {BASE,^env: A: "a" | "b" HERE}`, "incomplete value;"},
 		{`web: app.#App & {BASE,^securityContext: runAsNonRoot: bool HERE}`, "incomplete value;"},
-		{`web: app.#App & {BASE,^replicas: *2 | int, replicas: *3 | int HERE}`, "incomplete value;"},
+		{`web: app.#App & {BASE,^replicas: *2 | int, replicas: *3 | int HERE}`, "conflicting defaults 3 and 2;"},
 		{`web: app.#App & {BASE,^envFrom: [{secret: string}] HERE}`, "incomplete value;"},
 		{`web: app.#App & {BASE,^env: A: {} HERE}`, ": env.A needs exactly one"},
 		{`web: app.#App & {BASE,^resources: limits: memory: *"1GB" | string HERE}`, "the library rejects the default 1GB"},

@@ -8,6 +8,7 @@ import (
 
 	"cuelang.org/go/cue"
 	"cuelang.org/go/cue/ast"
+	cueerrors "cuelang.org/go/cue/errors"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -31,7 +32,10 @@ func (l *loader) extractConflicts(all []located, root cue.Value) (conflicts diag
 		app, isDerived := findApp(root, e.path)
 		if _, ok := byApp[app.node]; !ok && app.node != nil {
 			byApp[app.node] = l.findOptionConflicts(app)
-			conflicts = append(conflicts, byApp[app.node]...)
+			for _, d := range byApp[app.node] {
+				isExplained[d.Path] = true
+				conflicts = append(conflicts, d)
+			}
 		}
 
 		path := jsonPath(e.path)
@@ -45,10 +49,33 @@ func (l *loader) extractConflicts(all []located, root cue.Value) (conflicts diag
 			continue
 		}
 		d.Path = path
+		moveToUse(&d, e)
 		isExplained[path] = path != ""
 		conflicts = append(conflicts, d)
 	}
 	return dropRepeatedConflicts(conflicts), others
+}
+
+// moveToUse moves a conflict of values in a template to the file that uses the template.
+func moveToUse(d *diag.Diagnostic, e located) {
+	if d.Code != conflictCode {
+		return
+	}
+
+	notes := d.Notes
+	if len(notes) == 1 {
+		notes = []diag.Note{{Pos: d.Pos, Text: otherSide}, notes[0]}
+	}
+
+	for _, p := range cueerrors.Positions(e) {
+		pos := position(p)
+		isInFile := func(n diag.Note) bool { return n.Pos.File == pos.File }
+		if pos.IsValid() && !foreign(pos.File) && !slices.ContainsFunc(notes, isInFile) {
+			d.Pos = pos
+			d.Notes = notes
+			return
+		}
+	}
 }
 
 func (l *loader) findConflictAt(e located) (diag.Diagnostic, bool) {
@@ -167,6 +194,7 @@ func (l *loader) describeConflictingDefaults(field vertex, operands []cue.Value)
 		return diag.Diagnostic{}, false
 	}
 
+	slices.SortStableFunc(named, func(a, b placedValue) int { return comparePlaces(a.pos, b.pos) })
 	d := describeValues("conflicting defaults", "is the default here", named)
 	d.Code = "CUE003"
 	d.Hint = hint
@@ -214,9 +242,6 @@ func (all *layers) adviseOnDefaults(highest []placedValue) string {
 // describeValues names values in a message, and gives the line of each in a note. The error
 // is at the first value in the user's files.
 func describeValues(subject, predicate string, values []placedValue) (d diag.Diagnostic) {
-	values = slices.Clone(values)
-	slices.SortStableFunc(values, func(a, b placedValue) int { return comparePlaces(a.pos, b.pos) })
-
 	var names []string
 	for _, v := range values {
 		name := abbreviateValue(v.value)
@@ -226,11 +251,13 @@ func describeValues(subject, predicate string, values []placedValue) (d diag.Dia
 		}
 	}
 
-	// Like CUE, the message starts with the value that comes last.
+	// Like CUE, the message starts with the operand that comes last.
 	slices.Reverse(names)
 	last := len(names) - 1
 	d.Message = fmt.Sprintf("%s %s and %s", subject, strings.Join(names[:last], ", "), names[last])
-	d.Pos = values[0].pos
+
+	slices.SortStableFunc(d.Notes, func(a, b diag.Note) int { return comparePlaces(a.Pos, b.Pos) })
+	d.Pos = slices.MinFunc(values, func(a, b placedValue) int { return comparePlaces(a.pos, b.pos) }).pos
 	return d
 }
 
@@ -286,7 +313,7 @@ func dropRepeatedConflicts(all diag.List) (kept diag.List) {
 
 	for _, d := range all {
 		isSame := func(other diag.Diagnostic) bool {
-			return other.Message == d.Message && slices.Equal(other.Notes, d.Notes)
+			return other.Pos == d.Pos && other.Message == d.Message && slices.Equal(other.Notes, d.Notes)
 		}
 		if !slices.ContainsFunc(kept, isSame) {
 			kept = append(kept, d)

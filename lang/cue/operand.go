@@ -13,38 +13,32 @@ import (
 // This file finds the values and defaults that a field was unified from, and their lines.
 
 // listOperands returns what v was unified from, each evaluated on its own. It looks through
-// & and through references.
+// & and through references, breadth first like CUE.
 func (v vertex) listOperands() []cue.Value {
-	c := operandCollector{visited: map[coreNode]bool{}}
-	c.addField(v, maxExpansions)
+	c := operandCollector{fields: []vertex{v}}
+	for i := 0; i < len(c.fields); i++ {
+		for _, conjunct := range c.fields[i].evaluateConjuncts(func(ast.Node) bool { return true }) {
+			c.addExpression(conjunct)
+		}
+	}
 	return c.operands
 }
 
+// maxOperandFields bounds the references that listOperands follows.
+const maxOperandFields = 64
+
 type operandCollector struct {
-	visited  map[coreNode]bool
+	// fields are the first field and the targets of its references.
+	fields   []vertex
 	operands []cue.Value
 }
 
-func (c *operandCollector) addField(field vertex, limit int) {
-	if c.visited[field.node] {
-		return
-	}
-	c.visited[field.node] = true
-
-	for _, conjunct := range field.evaluateConjuncts(func(ast.Node) bool { return true }) {
-		c.addExpression(conjunct, limit)
-	}
-}
-
-func (c *operandCollector) addExpression(v cue.Value, limit int) {
+func (c *operandCollector) addExpression(v cue.Value) {
 	v = skipDelay(v)
-	if limit == 0 {
-		c.operands = append(c.operands, v)
-		return
-	}
-
-	if target := dereference(v); findNode(target) != nil && findNode(target) != findNode(v) && newVertex(target).hasSources() {
-		c.addField(newVertex(target), limit-1)
+	if target, ok := findTarget(v); ok && len(c.fields) < maxOperandFields {
+		if !slices.ContainsFunc(c.fields, func(field vertex) bool { return field.node == target.node }) {
+			c.fields = append(c.fields, target)
+		}
 		return
 	}
 
@@ -54,15 +48,21 @@ func (c *operandCollector) addExpression(v cue.Value, limit int) {
 		return
 	}
 	for _, operand := range operands {
-		c.addExpression(operand, limit-1)
+		c.addExpression(operand)
 	}
 }
 
-func (v vertex) hasSources() bool {
-	for range v.sources() {
-		return true
+// findTarget returns the field that v refers to, if v is a reference.
+func findTarget(v cue.Value) (vertex, bool) {
+	target := dereference(v)
+	if findNode(target) == nil || findNode(target) == findNode(v) {
+		return vertex{}, false
 	}
-	return false
+
+	for range newVertex(target).sources() {
+		return newVertex(target), true
+	}
+	return vertex{}, false
 }
 
 // placedValue is a concrete value and where it is written.
@@ -77,6 +77,9 @@ type placedValue struct {
 func listConcreteScalars(operands []cue.Value) (scalars []placedValue) {
 	for _, operand := range operands {
 		if _, hasDefault := operand.Default(); hasDefault || operand.Kind()&scalarKinds == 0 || !operand.IsConcrete() {
+			continue
+		}
+		if isDisjunction(expression(operand)) { // as in false | error("..."), which has its own message
 			continue
 		}
 		scalars = append(scalars, placedValue{value: operand, pos: cmp.Or(findLiteralPosition(operand), position(operand.Pos()))})
