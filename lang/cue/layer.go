@@ -172,4 +172,6 @@ func extendKey(key split.Key, digest string) split.Key {
 }
 
 // needsCheck reports whether CUE may choose a default that does not override the others.
-func (all *layers) needsCheck() bool { return all.imported > 1 || all.hasUnraised }
+func (all *layers) needsCheck() bool {
+	return all.imported > 1 || all.hasUnraised || len(all.raised) > 0
+}

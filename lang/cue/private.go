@@ -12,8 +12,8 @@ import (
 	"cuelang.org/go/cue/token"
 )
 
-// This file has all use of CUE's private API, which Value.Core exposes without a promise of
-// compatibility. upstream_test.go pins the behavior that it relies on.
+// This file has all use of CUE's private API, which Value.Core and File.SetLayer expose without
+// a promise of compatibility. upstream_test.go and layer_test.go pin the behavior that it needs.
 
 // vertex is a read-only view of a node of an evaluated value. Unlike a cue.Value, it
 // costs no allocation, keeps its fields if it is an error, and knows the scopes that
@@ -73,6 +73,20 @@ func forgetInstance(c *cue.Context, inst *build.Instance) {
 		*root = *small.V
 	}
 	*inst = build.Instance{}
+}
+
+// withPriority returns the same position in a twin of its file. CUE takes the priority of a
+// disjunction from the file of its first token.
+func withPriority(pos token.Pos, priority int8) token.Pos {
+	file := pos.File()
+	if file == nil {
+		return pos
+	}
+
+	twin := token.NewFile(file.Name(), -1, file.Size())
+	twin.SetLines(file.Lines())
+	twin.SetLayer(priority, false)
+	return twin.Pos(pos.Offset(), pos.RelPos())
 }
 
 // resolve follows a shared value, and selects the default among structs.

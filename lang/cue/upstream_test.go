@@ -62,7 +62,7 @@ func TestPrivateAPIStaysInOneFile(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	private := regexp.MustCompile(`\.Core\(\)|unwrapNode\(`)
+	private := regexp.MustCompile(`\.Core\(\)|unwrapNode\(|\.SetLayer\(`)
 	var users []string
 	for _, name := range names {
 		text, err := os.ReadFile(name)
