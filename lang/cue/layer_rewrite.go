@@ -46,6 +46,20 @@ func raiseDefault(disjunction *ast.BinaryExpr, rank int) raisedDefault {
 	}
 }
 
+// withPriority returns the same position in a twin of its file. CUE takes the priority of a
+// disjunction from the file of its first token.
+func withPriority(pos token.Pos, priority int8) token.Pos {
+	file := pos.File()
+	if file == nil {
+		return pos
+	}
+
+	twin := token.NewFile(file.Name(), -1, file.Size())
+	twin.SetLines(file.Lines())
+	setPriority(twin, priority)
+	return twin.Pos(pos.Offset(), pos.RelPos())
+}
+
 // moveStart returns a copy of a disjunction that starts at pos, and shares its alternatives.
 func moveStart(x ast.Expr, pos token.Pos) ast.Expr {
 	if isDisjunction(x) {

@@ -12,7 +12,7 @@ import (
 func parseFile(name string, data []byte, options ...parser.Option) (*ast.File, error) {
 	f, err := parser.ParseFile(name, normalizeSource(data), options...)
 	if err == nil && lang.IsLibrary(name) && f.Pos().File() != nil {
-		f.Pos().File().SetLayer(libraryPriority, false)
+		setPriority(f.Pos().File(), libraryPriority)
 	}
 	return f, err
 }

@@ -75,19 +75,8 @@ func forgetInstance(c *cue.Context, inst *build.Instance) {
 	*inst = build.Instance{}
 }
 
-// withPriority returns the same position in a twin of its file. CUE takes the priority of a
-// disjunction from the file of its first token.
-func withPriority(pos token.Pos, priority int8) token.Pos {
-	file := pos.File()
-	if file == nil {
-		return pos
-	}
-
-	twin := token.NewFile(file.Name(), -1, file.Size())
-	twin.SetLines(file.Lines())
-	twin.SetLayer(priority, false)
-	return twin.Pos(pos.Offset(), pos.RelPos())
-}
+// setPriority lets the defaults in a file override those of files with a lower priority.
+func setPriority(file *token.File, priority int8) { file.SetLayer(priority, false) }
 
 // resolve follows a shared value, and selects the default among structs.
 func (v vertex) resolve() vertex {
