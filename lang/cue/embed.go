@@ -242,6 +242,9 @@ func (e *embedder) decode(pos diag.Position, name, kind string, data []byte) (as
 		}
 		return json.Extract(name, data)
 	case "yaml":
+		// YAML takes a lone CR for a line break, but CUE's decoder does not count that line.
+		data = bytes.ReplaceAll(lang.ConvertToLF(data), []byte("\r"), []byte("\n"))
+
 		d := yaml.NewDecoder(name, bytes.NewReader(data))
 		expr, err := d.Extract()
 		if errors.Is(err, io.EOF) {

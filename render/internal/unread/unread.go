@@ -228,12 +228,9 @@ func (w *walker) addPrograms(dir string, tools []Program, top bool) bool {
 		return true
 	}
 
-	other := programs[0]
-	w.others = append(w.others, other)
-
-	isTool := other.Language == render.Helm || other.Language == render.Kustomize
-	if w.ReportTools && isTool && w.entries[dir] == nil {
-		w.found.Programs = append(w.found.Programs, other)
+	w.others = append(w.others, programs[0])
+	if w.ReportTools && w.entries[dir] == nil {
+		w.found.Programs = append(w.found.Programs, tools...)
 	}
 	return false
 }
