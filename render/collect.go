@@ -75,7 +75,7 @@ func (c *collector) collect(v lang.Value, language Language, o Options) ([]Docum
 		}}
 	}
 	if (language == CUE || language == Jsonnet) && len(c.errs) == 0 {
-		c.warnings = append(c.warnings, findUnused(v, slices.Concat(c.docs, c.unpatched), c.paths)...)
+		c.warnings = append(c.warnings, findUnused(v, slices.Concat(c.docs, c.unpatched), c.paths, o.FS)...)
 	}
 	c.reportPatches()
 	c.unplace(nil)

@@ -2,6 +2,7 @@ package render
 
 import (
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 
@@ -43,6 +44,8 @@ var appFields = strings.Fields(`name namespace image command args env envFrom re
 // so it skips a value whose content appears in a document.
 type unusedFinder struct {
 	docs []Document
+	// sources has the files of the program.
+	sources fs.FS
 	// holders has the path of each document (true), and of each value around one (false).
 	holders map[string]bool
 	// texts and positions are those of the documents' scalars, once they are needed.
@@ -51,8 +54,8 @@ type unusedFinder struct {
 	found     diag.List
 }
 
-func findUnused(v lang.Value, docs []Document, paths []string) diag.List {
-	f := unusedFinder{docs: docs, holders: map[string]bool{}}
+func findUnused(v lang.Value, docs []Document, paths []string, sources fs.FS) diag.List {
+	f := unusedFinder{docs: docs, sources: sources, holders: map[string]bool{}}
 	for _, path := range paths {
 		at := ""
 		for _, step := range SplitPath(path) {
@@ -122,7 +125,15 @@ func (f *unusedFinder) visit(v lang.Value, path string) {
 	for _, m := range members {
 		// Jsonnet programs mark settings as in _config, and may forget to hide them.
 		isSetting := isApp || strings.HasPrefix(m.Name, "_")
-		if _, holds := f.holders[m.path]; holds || !isSetting && !f.report(m.Value, m.path, own(m.Value.Pos, m.Pos), findResembling(m.Name, rendered)) {
+		_, holds := f.holders[m.path]
+
+		switch {
+		case holds:
+			f.visit(m.Value, m.path)
+		case isSetting:
+		case f.report(m.Value, m.path, own(m.Value.Pos, m.Pos), findResembling(m.Name, rendered)):
+		case len(rendered) > 0 && f.reportOverride(m, members):
+		default:
 			f.visit(m.Value, m.path)
 		}
 	}
