@@ -19,10 +19,14 @@ type InputUsage struct {
 	Comparisons []InputComparison `json:"comparisons,omitempty"`
 	// Unused are the inputs that the program declares, but never refers to.
 	Unused []string `json:"unused,omitempty"`
+	// Declared are the names of the program's inputs, whether or not they are given.
+	Declared []string `json:"declared,omitempty"`
 }
 
 // IsZero reports whether u lists nothing.
-func (u InputUsage) IsZero() bool { return len(u.Missed)+len(u.Comparisons)+len(u.Unused) == 0 }
+func (u InputUsage) IsZero() bool {
+	return len(u.Missed)+len(u.Comparisons)+len(u.Unused)+len(u.Declared) == 0
+}
 
 // MissedInput is an attribute that seems meant for a given input, but does not receive it.
 type MissedInput struct {
@@ -35,7 +39,7 @@ type MissedInput struct {
 }
 
 // DescribeMistypedInput reports a string input that a program takes for another type at pos.
-// The warning does not quote the input's value, which may be secret.
+// The warning must not quote the input's value, which may be secret, unless it is a boolean.
 func DescribeMistypedInput(name string, pos diag.Position, consequence, hint string) MissedInput {
 	message := "the input " + strconv.Quote(name) + " is a string, " + consequence
 	return MissedInput{Input: name, Warning: diag.Diagnostic{Code: CodeMissedInput, Pos: pos, Message: message, Hint: hint}}

@@ -16,8 +16,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render/internal/typo"
 )
 
 // maxReported bounds the diagnostics of a run over many targets.
@@ -238,6 +240,14 @@ func describeUndeclaredInput(name string, pos diag.Position, bundles []*Bundle) 
 		Code: "LANG004", Pos: pos,
 		Message: fmt.Sprintf("no program declares the input %q", name),
 		Hint:    "remove it, or declare it in a program",
+	}
+
+	var declared []string
+	for _, b := range bundles {
+		declared = append(declared, b.InputUsage.Declared...)
+	}
+	if near := typo.Find(name, declared); near != "" {
+		d.Hint = api.DidYouMean(near)
 	}
 
 	for _, b := range bundles {

@@ -31,6 +31,7 @@ func (l *loader) describeInputUsage() lang.InputUsage {
 		usage.Comparisons = comparisons
 		usage.Missed = append(usage.Missed, mistyped...)
 		usage.Unused = l.listUnusedInputs()
+		usage.Declared = slices.Sorted(maps.Keys(l.inputs.known))
 	}
 	return usage
 }

@@ -20,6 +20,8 @@ type bound struct {
 	code map[string]ast.Node
 	// arguments names those that are also parameters of the program.
 	arguments []string
+	// declared names all parameters and external variables, given or not.
+	declared []string
 }
 
 // bind gives a program its arguments. Parameters is those of the function that
@@ -58,6 +60,8 @@ func (s *surveyor) bind(parameters []ast.Parameter, code codeInputs, program lan
 			have.arguments = append(have.arguments, name)
 		}
 	}
+
+	have.declared = slices.Sorted(maps.Keys(known))
 	return have, problems.Err()
 }
 

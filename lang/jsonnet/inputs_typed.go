@@ -1,6 +1,8 @@
 package jsonnet
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -35,7 +37,7 @@ func (e *evaluation) findMistypedInputs() (missed []lang.MissedInput) {
 	for _, use := range e.listMistypedUses() {
 		value := e.inputs.text[use.Input]
 		if spellsType(value, use.needs) && (!use.mayBeSentinel || value == use.constant) {
-			missed = append(missed, lang.DescribeMistypedInput(use.Input, use.Pos, use.describe(), use.suggestFix()))
+			missed = append(missed, lang.DescribeMistypedInput(use.Input, use.Pos, use.describe(), use.suggestFix(value)))
 		}
 	}
 	return missed
@@ -59,7 +61,7 @@ func (e *evaluation) explainMistypedInput(d *diag.Diagnostic) {
 
 	for _, use := range e.listMistypedUses() {
 		if use.constant == "" && use.Pos.File == d.Pos.File && use.Pos.Line == d.Pos.Line {
-			d.Hint = "the input " + strconv.Quote(use.Input) + " is a string: " + use.suggestFix()
+			d.Hint = "the input " + strconv.Quote(use.Input) + " is a string: " + use.suggestFix(e.inputs.text[use.Input])
 		}
 	}
 }
@@ -87,11 +89,17 @@ func (c comparison) describe() string {
 	return "but is used as a " + c.needs
 }
 
-func (c comparison) suggestFix() string {
-	if c.needs == booleanType {
-		return "write " + c.Input + `: {code: "true"} in writ.yaml, or compare with the string "true"`
+// suggestFix repeats the input's value only if it is a boolean. Any other value may be secret.
+func (c comparison) suggestFix(value string) string {
+	if c.needs != booleanType {
+		return "write " + c.Input + `: {code: "NUMBER"} in writ.yaml, or convert it with std.parseInt`
 	}
-	return "write " + c.Input + `: {code: "NUMBER"} in writ.yaml, or convert it with std.parseInt`
+
+	code := "BOOLEAN"
+	if spellsType(value, booleanType) {
+		code = strings.ToLower(value)
+	}
+	return fmt.Sprintf("write %s: {code: %q} in writ.yaml, or compare with the string %q", c.Input, code, cmp.Or(c.constant, "true"))
 }
 
 // visitOperands records the types that the operands of a binary operator need.

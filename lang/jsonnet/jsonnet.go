@@ -242,7 +242,7 @@ func (e *evaluation) result() (*lang.Result, error) {
 	return &lang.Result{
 		Value: value, Reads: e.reader.Reads(), CRLFFiles: e.reader.ListCRLFFiles(), Inputs: e.inputs.text,
 		Faults: faults, Warnings: e.reader.Warnings(), Explained: explained,
-		InputUsage: lang.InputUsage{Missed: e.findMistypedInputs(), Comparisons: e.findComparisons(), Unused: e.unusedParameters},
+		InputUsage: lang.InputUsage{Missed: e.findMistypedInputs(), Comparisons: e.findComparisons(), Unused: e.unusedParameters, Declared: e.inputs.declared},
 	}, nil
 }
 
