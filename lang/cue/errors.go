@@ -335,7 +335,7 @@ func classify(message string) (code, hint string) {
 	}
 	switch {
 	case strings.Contains(message, "conflicting values"):
-		return conflictCode, conflictHint
+		return conflictCode, formatConflictHint("two values", "one", "*value | type")
 	case strings.Contains(message, "incomplete value"):
 		return "CUE003", "give the field a concrete value"
 	case strings.Contains(message, "unresolved disjunction"):

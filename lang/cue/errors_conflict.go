@@ -3,6 +3,7 @@ package cue
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -20,7 +21,6 @@ import (
 const (
 	conflictCode = "CUE002"
 	otherSide    = "the other side of the conflict"
-	conflictHint = "keep one of the two values, or mark one as a default: *value | type"
 )
 
 // extractConflicts returns the conflicts that cause errors, and the errors that have other
@@ -96,10 +96,10 @@ func (l *loader) findConflict(field vertex, depth int) (diag.Diagnostic, bool) {
 	}
 
 	operands := field.listOperands()
-	if d, ok := describeConflictingValues(operands); ok {
+	if d, ok := l.layers.describeConflictingValues(operands); ok {
 		return d, true
 	}
-	if d, ok := describeConflictingLists(operands); ok {
+	if d, ok := l.layers.describeConflictingLists(operands); ok {
 		return d, true
 	}
 	if d, ok := l.describeConflictingDefaults(field, operands); ok || depth == 0 {
@@ -130,7 +130,7 @@ func listArguments(operands []cue.Value) (all []cue.Value) {
 	return all
 }
 
-func describeConflictingValues(operands []cue.Value) (diag.Diagnostic, bool) {
+func (all *layers) describeConflictingValues(operands []cue.Value) (diag.Diagnostic, bool) {
 	values := listDistinct(listConcreteScalars(operands))
 	isOwn := func(v placedValue) bool { return v.pos.IsValid() && !lang.IsLibrary(v.pos.File) }
 	if len(values) < 2 || !slices.ContainsFunc(values, isOwn) {
@@ -139,7 +139,7 @@ func describeConflictingValues(operands []cue.Value) (diag.Diagnostic, bool) {
 
 	d := describeValues("conflicting values", "is set here", values)
 	d.Code = conflictCode
-	d.Hint = conflictHint
+	d.Hint = all.adviseOnConflict(values, "two values", "*value | type")
 	if len(values) == 2 && len(d.Notes) == 2 {
 		d.Notes = []diag.Note{{Pos: d.Notes[1].Pos, Text: otherSide}}
 	}
@@ -148,7 +148,7 @@ func describeConflictingValues(operands []cue.Value) (diag.Diagnostic, bool) {
 
 // describeConflictingLists reports two lists of different lengths. Lists of one length
 // conflict in an item.
-func describeConflictingLists(operands []cue.Value) (diag.Diagnostic, bool) {
+func (all *layers) describeConflictingLists(operands []cue.Value) (diag.Diagnostic, bool) {
 	var lists []placedValue
 	var lengths []int64
 	for _, operand := range operands {
@@ -166,8 +166,33 @@ func describeConflictingLists(operands []cue.Value) (diag.Diagnostic, bool) {
 
 	d := describeValues("incompatible list lengths:", "is set here", lists)
 	d.Code = "CUE001"
-	d.Hint = "keep one of the lists, or mark one as a default: *[items] | [...]"
+	d.Hint = all.adviseOnConflict(lists, "lists", "*[items] | [...]")
 	return d, true
+}
+
+// adviseOnConflict returns the hint for conflicting values. If they are in different layers,
+// it names the lowest one, because a default above a concrete value has no effect.
+func (all *layers) adviseOnConflict(values []placedValue, noun, form string) string {
+	lowest := values[0].pos
+	for _, v := range values {
+		if all.isAbove(lowest.File, v.pos.File) {
+			lowest = v.pos
+		}
+	}
+
+	isImported := slices.ContainsFunc(values, func(v placedValue) bool { return all.isAbove(v.pos.File, lowest.File) })
+
+	switch {
+	case !isImported:
+		return formatConflictHint(noun, "one", form)
+	case foreign(lowest.File):
+		return "the owner of another module fixed the value in " + path.Base(lowest.File) + ": remove yours, or ask the owner to mark it as a default"
+	}
+	return formatConflictHint(noun, "the imported one in "+path.Base(lowest.File), form)
+}
+
+func formatConflictHint(noun, which, form string) string {
+	return fmt.Sprintf("keep one of the %s, or mark %s as a default: %s", noun, which, form)
 }
 
 // describeConflictingDefaults reports the defaults of a field, unless the field has a value on

@@ -3,6 +3,7 @@ package cue
 import (
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 
@@ -19,6 +20,9 @@ import (
 
 // layer is a package outside of the library.
 type layer struct {
+	files []*ast.File
+	// imports has all packages that the package imports, directly or not.
+	imports map[*layer]bool
 	// below has the packages with defaults that the package imports, directly or not.
 	below map[*layer]bool
 	// rank is 0 if below is empty, and otherwise exceeds every rank in below.
@@ -53,7 +57,7 @@ func (all *layers) addPackage(inst *build.Instance, isEntry bool) *layer {
 		return known
 	}
 
-	own := &layer{below: map[*layer]bool{}, defaults: map[string][]ast.Expr{}}
+	own := &layer{files: inst.Files, imports: map[*layer]bool{}, below: map[*layer]bool{}, defaults: map[string][]ast.Expr{}}
 	all.byInstance[inst] = own
 	if len(inst.Files) == 0 || lang.IsLibrary(inst.Files[0].Filename) {
 		return own
@@ -97,6 +101,9 @@ func (all *layers) addDefault(own *layer, d markedDisjunction) {
 }
 
 func (own *layer) addImport(imported *layer) {
+	own.imports[imported] = true
+	maps.Copy(own.imports, imported.imports)
+
 	for lower := range imported.below {
 		own.below[lower] = true
 	}
@@ -111,7 +118,7 @@ func (own *layer) addImport(imported *layer) {
 // isAbove reports whether the package of one file imports the package of another.
 func (all *layers) isAbove(upper, lower string) bool {
 	own := all.byFile[upper]
-	return own != nil && own.below[all.byFile[lower]]
+	return own != nil && own.imports[all.byFile[lower]]
 }
 
 // raiseAll rewrites the syntax trees for the compiler, until restore is called. All other

@@ -154,6 +154,9 @@ func (f *lostFinder) checkApp(app vertex, path string, isExported bool) {
 			if len(warnings) == 0 {
 				warnings = f.layers.checkLayeredDefault(o, steps)
 			}
+			if len(warnings) == 0 {
+				warnings = f.layers.checkFixedValue(o, steps)
+			}
 			if len(warnings) == 0 && !isExported {
 				warnings = checkResolved(o, steps)
 			}
