@@ -167,6 +167,8 @@ func classify(message string) (code, hint string) {
 		return "JSONNET001", lang.EncodingHint
 	case strings.Contains(lower, "text block not terminated"):
 		return "JSONNET001", "indent the text more than the closing |||, and save the file with LF line endings: Jsonnet rejects an empty CRLF line in a text block"
+	case strings.Contains(lower, "mapping keys required"):
+		return "JSONNET001", "an object on the right of % is a map of named fields, as in %(name)s; to put a secret in a string, define a variable for it in env and write $(NAME)"
 	case strings.Contains(lower, "unknown variable"):
 		_, name, _ := strings.Cut(message, ": ")
 		return "JSONNET007", fmt.Sprintf("declare it with local, or import it; a field of the object is self.%[1]s or $.%[1]s", name)

@@ -85,7 +85,7 @@ local replicated(at, kind, name, given, ports) =
         },
       },
       [if 'autoscale' in s then 'autoscaler']:
-        if service.get(given, 'replicas', null) != null then c.fail(at, 'autoscale excludes replicas: set autoscale.min instead')
+        if service.get(given, 'replicas', null) != null then c.fail(at, "autoscale excludes replicas: remove replicas, or set replicas: null to remove a wrapper's default; autoscale.min is the minimum")
         else scaling.autoscaler($.meta(name), kind, s.autoscale),
       [if 'migrate' in s then 'migrate']: jobDocuments(at + '.migrate', name + '-migrate', instance.migrationSpec(at, name, s)) {
         job+: { metadata+: { annotations: { 'helm.sh/hook': 'pre-install,pre-upgrade' } } },
