@@ -2,7 +2,6 @@ package cue
 
 import (
 	"errors"
-	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -261,41 +260,6 @@ func packageName(f *ast.File) string {
 		return name
 	}
 	return ""
-}
-
-// onlyPackage is the name of the package that a directory holds. Files without
-// a package clause make a package only when they are alone.
-func onlyPackage(dir string, files []*ast.File) (string, error) {
-	first := map[string]string{}
-	for _, f := range files {
-		if _, ok := first[packageName(f)]; !ok {
-			first[packageName(f)] = f.Filename
-		}
-	}
-	if len(first) > 1 {
-		delete(first, "")
-	}
-	switch len(first) {
-	case 0:
-		return "", diag.List{{
-			Code: "CUE003", Message: "no CUE files in " + dir,
-			Hint: "name the directory or the file that holds the program",
-		}}
-	case 1:
-		for name := range first {
-			return name, nil
-		}
-	}
-	d := diag.Diagnostic{
-		Code: "CUE003", Pos: diag.Position{File: dir},
-		Message: "the directory contains several packages",
-		Hint:    "name one of them, as DIR:" + slices.Min(slices.Collect(maps.Keys(first))),
-	}
-	for name, file := range first {
-		d.Notes = append(d.Notes, diag.Note{Pos: diag.Position{File: file}, Text: "package " + name})
-	}
-	slices.SortFunc(d.Notes, func(a, b diag.Note) int { return strings.Compare(a.Text, b.Text) })
-	return "", diag.List{d}
 }
 
 // directoryFiles parses the CUE files of a directory that belong to a program.
