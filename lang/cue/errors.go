@@ -38,6 +38,7 @@ func (l *loader) diagnoseIn(err error, v cue.Value) diag.List {
 	list = l.blameInputs(withoutInner(withoutEchoes(l.withoutConsequences(joinAlternatives(list)))), v)
 	l.blameFile(list)
 	l.blameScope(list)
+	noteRows(list, v)
 	if len(list) == 0 {
 		list = diag.List{{Code: "CUE001", Pos: diag.Position{File: l.program.Entry}, Message: "CUE rejected the program without a reason: " + err.Error()}}
 	}

@@ -21,39 +21,57 @@ func findNearestSelected(e located, name string) string {
 		return ""
 	}
 
-	name = strings.Trim(name, `"`)
-	for conjunct := range field.userConjuncts() {
-		if names := listSelectable(conjunct, name, maxExpansions); len(names) > 0 {
-			slices.Sort(names)
-			return spelling.Nearest(name, names)
-		}
-	}
-	return ""
+	selection, _ := findFailedSelection(field, name)
+	return selection.findNearest()
 }
 
-// listSelectable returns the fields of the value from which an expression fails to select name.
-func listSelectable(expression cue.Value, name string, limit int) (names []string) {
+// failedSelection is a selector or an index whose operand has no field of that name.
+type failedSelection struct {
+	name       string
+	expression cue.Value
+	operand    cue.Value
+	// selectable are the names that the operand has.
+	selectable []string
+}
+
+func (s failedSelection) findNearest() string { return spelling.Nearest(s.name, s.selectable) }
+
+// findFailedSelection returns where the expressions of a field fail to select name, which may
+// be quoted.
+func findFailedSelection(field vertex, name string) (failedSelection, bool) {
+	for conjunct := range field.userConjuncts() {
+		if selection, ok := searchSelection(conjunct, strings.Trim(name, `"`), maxExpansions); ok {
+			return selection, true
+		}
+	}
+	return failedSelection{}, false
+}
+
+func searchSelection(expression cue.Value, name string, limit int) (failedSelection, bool) {
 	op, operands := expression.Expr()
 	if op == cue.NoOp || limit == 0 {
-		return nil
+		return failedSelection{}, false
 	}
 
 	isSelection := op == cue.SelectorOp || op == cue.IndexOp
 	if isSelection && sketchScalar(operands[1]).Text == name {
+		var names []string
 		for child := range newVertex(operands[0]).children() {
 			if child.isData() || strings.HasPrefix(child.name(), "#") {
 				names = append(names, child.name())
 			}
 		}
+
 		if !slices.Contains(names, name) {
-			return names
+			slices.Sort(names)
+			return failedSelection{name, expression, operands[0], names}, true
 		}
 	}
 
 	for _, operand := range operands {
-		if names := listSelectable(operand, name, limit-1); len(names) > 0 {
-			return names
+		if selection, ok := searchSelection(operand, name, limit-1); ok {
+			return selection, true
 		}
 	}
-	return nil
+	return failedSelection{}, false
 }
