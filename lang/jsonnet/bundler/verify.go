@@ -285,7 +285,7 @@ func (v *verifier) same(d Dependency, dir string) bool {
 		return true
 	}
 
-	hint := "restore it with jb install, or update the lock file with jb update; keep local changes in your own package"
+	hint := "restore it with jb install (or writ fetch), or update the lock file with jb update; keep local changes in your own package"
 	if hasCRLF {
 		hint += "; if Git wrote its CRLF line endings, add 'vendor/** -text' to .gitattributes"
 	}

@@ -61,7 +61,8 @@ Applications, the dependencies of charts, CUE modules and Jsonnet packages.
 
 Charts and CUE modules are stored in .writ and pinned by digest in writ.lock, which you
 commit. A pinned download must match its digest. Unused pins are removed when a whole
-module loads without errors. Other commands download only with --fetch.
+module loads without errors; with --locked, they are only a warning. Other commands
+download only with --fetch, and remove only the pins that their new pins replace.
 
 If a version was published again with other content, delete its entry from writ.lock to
 accept that. You can delete .writ at any time.`,

@@ -29,7 +29,7 @@ func (s *side) loadFetching(ctx context.Context, c project.Config, o Sources, lo
 		return err
 	}
 
-	warnings, err := fetch.Revision(ctx, t.config, t.findHome, *o.Fetch)
+	warnings, err := fetch.Revision(ctx, t.config, fetch.Checkout{Name: t.name, FindHome: t.findHome}, *o.Fetch)
 	o.Fetch.UI.Warn(diag.From(t.locatePositions(warnings.Err())))
 	if s.unfetched, err = divideFetchError(err, t.name); err != nil {
 		return err

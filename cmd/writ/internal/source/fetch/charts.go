@@ -95,9 +95,8 @@ func (f *fetcher) mayPinLocally(s *store, use lockfile.Use) bool {
 		return false
 	}
 
-	isSameChart := func(c lockfile.Chart) bool { return c.Repository == use.Repository && c.Name == use.Name }
 	isExact := parseVersion(use.Constraint) != nil || lockfile.IsDigest(use.Constraint)
-	isBump := isExact && slices.ContainsFunc(s.lock.Charts, isSameChart)
+	isBump := isExact && slices.ContainsFunc(s.lock.Charts, func(c lockfile.Chart) bool { return isSameChart(c.Request, use.Request) })
 	return f.isComparison || (f.AcceptsBumps && isBump)
 }
 
@@ -139,7 +138,7 @@ func (f *fetcher) keepChart(s *store, d *download) error {
 			return err
 		}
 	} else if d.got.Digest != d.pinned.Digest || f.Update && d.got.Version != d.pinned.Version {
-		if err := s.pin(func(lock *lockfile.File) { lock.SetChart(d.got) }); err != nil {
+		if err := s.addPin(func(lock *lockfile.File) { lock.SetChart(d.got) }); err != nil {
 			return err
 		}
 	}

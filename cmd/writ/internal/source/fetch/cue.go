@@ -39,7 +39,7 @@ func (f *fetcher) fetchModules(ctx context.Context, pins *store, cache moduleCac
 func (f *fetcher) fetchModule(ctx context.Context, pins *store, cache moduleCache, m lockfile.Module) (err error) {
 	what, target := "the module "+m.String(), m.Dir(cache.path)
 	pinned, isPinned := pins.lock.GetModule(m)
-	pin := func() error { return pins.pin(func(lock *lockfile.File) { lock.SetModule(m) }) }
+	pin := func() error { return pins.addPin(func(lock *lockfile.File) { lock.SetModule(m) }) }
 	m.Digest, err = lockfile.DigestTree(cache.newReader(), target)
 	switch {
 	case isPinned && err == nil && m.Digest == pinned.Digest:

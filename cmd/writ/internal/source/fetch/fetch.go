@@ -30,7 +30,7 @@ type Options struct {
 	UI *terminal.Printer
 	// Update resolves every chart's constraint again.
 	Update bool
-	// Locked fails instead of changing a lock file.
+	// Locked never changes a lock file. A missing pin is an error, and an unused pin a warning.
 	Locked bool
 	// AcceptsBumps makes Locked accept another exact version of a pinned chart, unless Writ
 	// applies the chart. The new version is pinned only in the module's directory of downloads.
@@ -73,8 +73,8 @@ type fetcher struct {
 	helm *helm
 	// stores are by module root.
 	stores map[string]*store
-	// findHome is set for a checkout of a revision; see Revision.
-	findHome func(root string) string
+	// checkout is nil for the working tree.
+	checkout *Checkout
 	// installed has the directories whose Jsonnet packages were considered.
 	installed map[string]bool
 	// failures are those of downloads, and problems those of rendering.
@@ -112,9 +112,10 @@ func All(ctx context.Context, c project.Config, o Options) error {
 	f.failures = slices.Concat(f.failures, needed, undeployed)
 	for _, root := range slices.Sorted(maps.Keys(f.stores)) {
 		if s := f.stores[root]; s.isWhole && len(f.problems) == 0 && len(f.failures) == 0 {
-			f.fail(s, s.prune(o))
+			f.fail(s, f.removePins(s, s.listUnused()))
 		}
 	}
+	f.removeReplaced(ctx, c)
 	if len(f.failures) > 0 {
 		return f.failures.Err()
 	}
@@ -132,9 +133,9 @@ func All(ctx context.Context, c project.Config, o Options) error {
 	return nil
 }
 
-// Missing fetches for the projects at paths, which replace c.Path. It removes no pins, and
-// leaves errors in the projects to the command that loads them next. An unavailable chart
-// that nothing deploys is a warning.
+// Missing fetches for the projects at paths, which replace c.Path. It removes only the pins
+// that its new pins replace, and leaves errors in the projects to the command that loads them
+// next. An unavailable chart that nothing deploys is a warning.
 func Missing(ctx context.Context, c project.Config, paths []string, o Options) error {
 	warnings, err := newFetcher(o).fetchMissing(ctx, c, paths)
 	o.UI.Warn(warnings)
@@ -170,11 +171,20 @@ func ExplainFailure(d diag.Diagnostic, failures diag.List) diag.Diagnostic {
 	return failures[at]
 }
 
-// Revision is Missing for a checkout of a Git revision. findHome maps a module root in it
-// to the working tree, where the charts and the new pins are kept for Share.
-func Revision(ctx context.Context, c project.Config, findHome func(root string) string, o Options) (warnings diag.List, _ error) {
+// Checkout is a checkout of a Git revision.
+type Checkout struct {
+	// Name is the revision as the user gave it.
+	Name string
+	// FindHome maps a module root in the checkout to the working tree, where the charts and
+	// the new pins are kept for Share.
+	FindHome func(root string) string
+}
+
+// Revision is Missing for a checkout.
+func Revision(ctx context.Context, c project.Config, checkout Checkout, o Options) (warnings diag.List, _ error) {
 	f := newFetcher(o)
-	f.findHome, f.Locked = findHome, false // no writ.lock changes
+	f.checkout = &checkout
+	f.Locked = false // no writ.lock changes
 	return f.fetchMissing(ctx, c, []string{c.Path})
 }
 
@@ -189,6 +199,7 @@ func (f *fetcher) fetchMissing(ctx context.Context, c project.Config, paths []st
 		}
 	}
 
+	f.removeReplaced(ctx, c)
 	f.repeatForAllUses()
 	needed, undeployed := f.divideUnavailable()
 	return undeployed, append(f.failures, needed...).Err()

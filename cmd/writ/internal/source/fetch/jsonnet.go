@@ -58,8 +58,16 @@ func (f *fetcher) installJsonnet(ctx context.Context, s *store, dir string) erro
 	if errs := slices.DeleteFunc(diag.From(err), func(d diag.Diagnostic) bool { return d.Code == "LANG002" }); len(errs) > 0 {
 		return errs
 	}
-	f.reportDownload("the packages of " + locate.From(s.dir)(pos).File)
+	f.reportDownload("the packages of " + f.nameFile(s, pos))
 	return nil
+}
+
+// nameFile returns a file of a store as the user knows it, also if it is in a checkout.
+func (f *fetcher) nameFile(s *store, pos diag.Position) string {
+	if s.home == nil {
+		return locate.From(s.dir)(pos).File
+	}
+	return f.checkout.Name + ":" + locate.From(s.home.dir)(pos).File
 }
 
 func readJsonnetFile(r *lang.Reader, name string) (bundler.File, error) {

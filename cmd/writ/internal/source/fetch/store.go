@@ -7,7 +7,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 
 	"github.com/rogpeppe/go-internal/lockedfile"
 
@@ -34,6 +33,8 @@ type store struct {
 	tried       map[lockfile.Request]bool
 	usedCharts  map[lockfile.Request]bool
 	usedModules map[string]bool
+	// added has the pins that this run has added to writ.lock.
+	added lockfile.File
 	// isWhole says that everything in the module was loaded.
 	isWhole bool
 }
@@ -56,8 +57,8 @@ func (f *fetcher) openStore(dir string) (*store, error) {
 		return nil, err
 	}
 	f.stores[dir] = s
-	if f.findHome != nil {
-		home := f.findHome(dir)
+	if f.checkout != nil {
+		home := f.checkout.FindHome(dir)
 		if s.home = f.stores[home]; s.home == nil {
 			if s.home, err = openDir(home); err != nil {
 				return nil, err
@@ -130,6 +131,14 @@ func (s *store) pin(change func(*lockfile.File)) error {
 	return s.writeLock(lockfile.Fallback, s.lock)
 }
 
+// addPin is pin for a change that adds an entry.
+func (s *store) addPin(add func(*lockfile.File)) error {
+	if s.home == nil {
+		add(&s.added)
+	}
+	return s.pin(add)
+}
+
 // findLocalPin returns the pin that an earlier check or review has made outside of writ.lock.
 func (s *store) findLocalPin(request lockfile.Request) (lockfile.Chart, bool) {
 	lock, err := lockfile.ReadFiles(s.newReader(), revisionsLock)
@@ -196,42 +205,6 @@ func (s *store) writeArchive(c lockfile.Chart, data []byte) error {
 		}
 	}
 	return s.writeFile(c.Path(), data)
-}
-
-// prune removes the pins that nothing uses. Their downloads stay for other revisions.
-func (s *store) prune(o Options) error {
-	var unused diag.List
-	known := lockfile.File{Charts: slices.Clone(s.lock.Charts), Modules: slices.Clone(s.lock.Modules)}
-	isUnused := func(used bool, pos diag.Position, what string) bool {
-		if !used {
-			unused = append(unused, newError(pos, "run 'writ fetch' without --locked, and commit "+lockfile.Name, "%s is no longer used", what)...)
-		}
-		return !used
-	}
-	s.lock.Charts = slices.DeleteFunc(s.lock.Charts, func(c lockfile.Chart) bool {
-		return isUnused(s.usedCharts[c.Request], c.Pos, "the chart "+c.Request.String())
-	})
-	s.lock.Modules = slices.DeleteFunc(s.lock.Modules, func(m lockfile.Module) bool {
-		return isUnused(s.usedModules[m.String()], m.Pos, "the module "+m.String())
-	})
-	if len(unused) == 0 || o.Locked {
-		return unused.Err()
-	}
-	for _, d := range unused {
-		o.UI.Step("unpinned", "%s", d.Message)
-	}
-
-	// What another fetch has pinned in the meantime stays.
-	return s.updateLock(lockfile.Name, func(current *lockfile.File) {
-		current.Charts = slices.DeleteFunc(current.Charts, func(c lockfile.Chart) bool {
-			_, isKnown := known.GetChart(c.Request)
-			return isKnown && !s.usedCharts[c.Request]
-		})
-		current.Modules = slices.DeleteFunc(current.Modules, func(m lockfile.Module) bool {
-			_, isKnown := known.GetModule(m)
-			return isKnown && !s.usedModules[m.String()]
-		})
-	})
 }
 
 // Share gives the module at dir, in a checkout of a revision, the downloads of the working
