@@ -48,6 +48,7 @@ func (b *Bundle) AppendBinary(out []byte) ([]byte, error) {
 	out = appendBytes(out, pins)
 	out = appendBytes(out, warnings)
 	out = appendBytes(out, usage)
+	out = appendList(out, b.Deleted)
 	out = binary.AppendUvarint(out, uint64(len(b.TankaEnvironments)))
 	for _, name := range b.TankaEnvironments {
 		out = appendBytes(out, name)
@@ -66,6 +67,7 @@ func (b *Bundle) AppendBinary(out []byte) ([]byte, error) {
 		out = appendBytes(out, d.Object.JSON())
 		value = d.Origin.Value().AppendBinary(value[:0])
 		out = appendBytes(out, value)
+		out = appendList(out, d.Origin.listAddedItems())
 	}
 	return out, nil
 }
@@ -90,6 +92,7 @@ func ParseBinary(b []byte) (_ *Bundle, rest []byte, err error) {
 	if usage := d.bytes(); string(usage) != "{}" && json.Unmarshal(usage, &out.InputUsage) != nil {
 		return nil, nil, errBinary
 	}
+	out.Deleted = decodeList[DeletedObject](&d)
 	for n := d.count(); n > 0 && !d.bad; n-- {
 		out.TankaEnvironments = append(out.TankaEnvironments, d.text())
 	}
@@ -106,6 +109,7 @@ func ParseBinary(b []byte) (_ *Bundle, rest []byte, err error) {
 		hasBytes := d.count() == 1
 		doc := d.bytes()
 		o.value = &originValue{packed: d.bytes(), hasBytes: hasBytes}
+		o.value.added = decodeList[AddedItem](&d)
 		if d.bad {
 			return nil, nil, errBinary
 		}
@@ -127,6 +131,28 @@ func appendFlag(out []byte, isSet bool) []byte {
 		return append(out, 1)
 	}
 	return append(out, 0)
+}
+
+// appendList appends a list that is usually empty.
+func appendList[T AddedItem | DeletedObject](out []byte, list []T) []byte {
+	var text []byte
+	if len(list) > 0 {
+		text, _ = json.Marshal(list) // the items hold only strings and numbers
+	}
+	return appendBytes(out, text)
+}
+
+func decodeList[T AddedItem | DeletedObject](d *binaryDecoder) []T {
+	text := d.bytes()
+	if len(text) == 0 {
+		return nil
+	}
+
+	var list []T
+	if json.Unmarshal(text, &list) != nil {
+		d.bad = true
+	}
+	return list
 }
 
 type binaryDecoder struct {

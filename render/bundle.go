@@ -43,6 +43,8 @@ type Bundle struct {
 	Reads     []lang.Read
 	// InputUsage is that of a single program.
 	InputUsage lang.InputUsage
+	// Deleted has the objects of a single program that its patches delete.
+	Deleted []DeletedObject
 	// Pins are the clusters that Tanka environments name.
 	Pins []ClusterPin
 	// TankaEnvironments names the inline environments of one program, selected or not.
@@ -99,6 +101,8 @@ type originValue struct {
 	value  lang.Value
 	// hasBytes is HasBytes of the value.
 	hasBytes bool
+	// added has the list items that patches have added to the value.
+	added []AddedItem
 }
 
 // NewOrigin is the origin of a document that is v, at path in the program's

@@ -37,6 +37,7 @@ type collector struct {
 	patches *patch.Set // nil if the unit has none
 	// unpatched has the origins of the documents that patches have changed or deleted.
 	unpatched []Document
+	deleted   []DeletedObject
 	// history, if it is not nil, receives the patched documents instead of docs.
 	history map[string]history
 }

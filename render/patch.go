@@ -4,10 +4,19 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render/internal/patch"
 )
+
+// DeletedObject is an object that a patch removes from a unit.
+type DeletedObject struct {
+	APIVersion string
+	Key        object.Key
+	// Patch is the position of the patch.
+	Patch diag.Position
+}
 
 // addPatched adds a document after applying the unit's patches to it.
 func (c *collector) addPatched(v lang.Value, path string, near diag.Position, apiVersion, kind string) {
@@ -30,6 +39,8 @@ func (c *collector) addPatched(v lang.Value, path string, near diag.Position, ap
 	c.unpatched = append(c.unpatched, Document{Origin: NewOrigin(near, path, v)})
 	last := stages[len(stages)-1]
 	if last.Value.Kind == lang.Null {
+		key := object.Key{Group: splitGroup(apiVersion), Kind: kind, Namespace: c.findNamespace(v), Name: v.Get("metadata", "name").Text}
+		c.deleted = append(c.deleted, DeletedObject{APIVersion: apiVersion, Key: key, Patch: last.Pos})
 		return
 	}
 
@@ -42,7 +53,12 @@ func (c *collector) addPatched(v lang.Value, path string, near diag.Position, ap
 		})
 		return
 	}
+
+	index := len(c.docs)
 	c.add(last.Value, path, near, apiVersion, kind)
+	if len(c.docs) > index {
+		c.docs[index].Origin.value.added = collectAddedItems(stages)
+	}
 }
 
 // findNamespace returns the namespace that a document will be in, or "" if it is cluster-scoped.

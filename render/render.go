@@ -86,6 +86,7 @@ func Render(ctx context.Context, o Options) (*Bundle, error) {
 		Warnings:  slices.Concat(dropRepeatedWarnings(result.Warnings), c.warnings, lineEndings),
 
 		TankaEnvironments: c.env.names,
+		Deleted:           c.deleted,
 		InputUsage:        result.InputUsage,
 	}
 	if x := o.Settings.Overrides; language == Kustomize && (x == nil || !x.Decrypts) {

@@ -164,7 +164,7 @@ func (c *gate) anywhere(d render.Document, j Judgement) {
 func (c *gate) say(d render.Document, j Judgement, problems, warnings []api.Problem) {
 	c.verdict.Checked++
 	for _, p := range problems {
-		c.errs = append(c.errs, diagnosticAt(d.Object.Key(), j.Places[p.Path], p))
+		c.errs = append(c.errs, explainAddedItem(diagnosticAt(d.Object.Key(), j.Places[p.Path], p), d.Origin))
 	}
 	for _, p := range warnings {
 		c.verdict.Warnings = append(c.verdict.Warnings, diagnosticAt(d.Object.Key(), j.Places[p.Path], p))
@@ -344,7 +344,11 @@ func diagnosticAt(k object.Key, pos diag.Position, p api.Problem) diag.Diagnosti
 }
 
 func finding(s Severity, k object.Key, origin render.Origin, p api.Problem) Finding {
-	return Finding{Diagnostic: diagnostic(k, origin, p), Severity: s, Fix: fixOf(p)}
+	d := diagnostic(k, origin, p)
+	if s == Error {
+		d = explainAddedItem(d, origin)
+	}
+	return Finding{Diagnostic: d, Severity: s, Fix: fixOf(p)}
 }
 
 // unknownKind says which kind may have been meant.

@@ -20,12 +20,17 @@ func (c *checker) checkWorkloads(documents []render.Document) {
 
 	found := make([][]api.Problem, len(documents))
 	each(len(documents), func(i int) {
-		found[i] = index.Check(documents[i].Object)
+		isFromPatch := func(path string) bool {
+			_, isAdded := documents[i].Origin.FindAddedItem(path)
+			return isAdded
+		}
+
+		found[i] = index.Check(documents[i].Object, isFromPatch)
 		if len(found[i]) == 0 || c.subject.Neighbors == nil {
 			return
 		}
 
-		confirmed := widen().Check(documents[i].Object)
+		confirmed := widen().Check(documents[i].Object, isFromPatch)
 		found[i] = slices.DeleteFunc(found[i], func(p api.Problem) bool {
 			return !slices.ContainsFunc(confirmed, func(other api.Problem) bool { return other.Code == p.Code && other.Path == p.Path })
 		})

@@ -46,6 +46,11 @@ func (n Name) String() string {
 	return n.Kind + "/" + n.Name
 }
 
+func (n Name) matches(o object.Object, words kinds) bool {
+	k := o.Key()
+	return k.Name == n.Name && (n.Namespace == "" || k.Namespace == n.Namespace) && words.match(n.Kind, o)
+}
+
 // Find finds the document of a name, in each environment in which it is. That
 // there is none, or several, is a diag.List with the names that there are.
 func Find(all []Rendering, n Name) ([]Found, error) {
@@ -53,8 +58,7 @@ func Find(all []Rendering, n Name) ([]Found, error) {
 	var found []Found
 	for _, r := range all {
 		for _, d := range r.Bundle.Documents {
-			k := d.Object.Key()
-			if k.Name == n.Name && (n.Namespace == "" || k.Namespace == n.Namespace) && words.match(n.Kind, d.Object) {
+			if n.matches(d.Object, words) {
 				found = append(found, Found{r, d})
 			}
 		}
@@ -106,6 +110,10 @@ func full(o object.Object) string {
 // notFound says which documents there are instead.
 func notFound(all []Rendering, n Name, words kinds) error {
 	d := diag.Diagnostic{Code: "WHY001", Message: fmt.Sprintf("no document %s is rendered", n)}
+	if d.Notes = findDeletions(all, n, words); len(d.Notes) > 0 {
+		return diag.List{d}
+	}
+
 	names := Names(all)
 	var kindKnown bool
 	var ofKind, ofName []string
@@ -133,6 +141,19 @@ func notFound(all []Rendering, n Name, words kinds) error {
 		d.Hint = "available: " + listed(names)
 	}
 	return diag.List{d}
+}
+
+// findDeletions returns a note for each patch that deletes the named object.
+func findDeletions(all []Rendering, n Name, words kinds) (notes []diag.Note) {
+	for _, r := range all {
+		for _, deleted := range r.Bundle.Deleted {
+			note := diag.Note{Pos: deleted.Patch, Text: "the patch that deletes it"}
+			if n.matches(object.Known(nil, deleted.APIVersion, deleted.Key), words) && !slices.Contains(notes, note) {
+				notes = append(notes, note)
+			}
+		}
+	}
+	return notes
 }
 
 // short names an object as Find takes it.

@@ -54,11 +54,12 @@ func validateDirectives(body lang.Value) error {
 type merger struct {
 	shadow
 	deletions map[diag.Position]bool
+	added     []AddedItem
 	problems  diag.List
 }
 
 // mergePatch applies a strategic merge patch, and records its deletions.
-func mergePatch(document, body lang.Value, deletions map[diag.Position]bool) (lang.Value, error) {
+func mergePatch(document, body lang.Value, deletions map[diag.Position]bool) (Stage, error) {
 	m := &merger{deletions: deletions}
 	kind := findSchema(identify(document))
 	before := lang.Field{Value: document}
@@ -67,14 +68,14 @@ func mergePatch(document, body lang.Value, deletions map[diag.Position]bool) (la
 	documentTree := m.encode(before, false).(map[string]any)
 	patchTree := m.encodeObject(patch, document, kind)
 	if len(m.problems) > 0 {
-		return lang.Value{}, m.problems
+		return Stage{}, m.problems
 	}
 
 	merged, err := strategicpatch.StrategicMergeMapPatchUsingLookupPatchMeta(documentTree, patchTree, kind)
 	if err != nil {
-		return lang.Value{}, wrapFailure(body.Pos, err)
+		return Stage{}, wrapFailure(body.Pos, err)
 	}
-	return m.decodeObject(merged, patch).Value, nil
+	return Stage{Value: m.decodeObject(merged, patch).Value, Added: m.added}, nil
 }
 
 // copyIdentity gives a patch the identity of its document, which a merge never changes.
@@ -183,6 +184,8 @@ func (m *merger) encodeKeyedItem(item, list lang.Value, s schema, newKey int) (t
 	directive := readDirective(item)
 	if directive == directiveDelete {
 		m.recordDeletion(item.Pos, index >= 0)
+	} else if index < 0 {
+		m.recordAddition(item, list, s.Keys[0])
 	}
 
 	// The library would take an item's "replace" for the whole list, so the item is deleted and added.
@@ -234,6 +237,14 @@ func findItem(list, item lang.Value, s schema) int {
 
 func (m *merger) recordDeletion(pos diag.Position, hasRemoved bool) {
 	m.deletions[pos] = m.deletions[pos] || hasRemoved
+}
+
+func (m *merger) recordAddition(item, list lang.Value, key string) {
+	added := AddedItem{Pos: item.Pos, Key: key, Name: string(item.Get(key).AppendJSON(nil))}
+	for _, old := range list.Items {
+		added.Existing = append(added.Existing, string(old.Get(key).AppendJSON(nil)))
+	}
+	m.added = append(m.added, added)
 }
 
 func (m *merger) fail(pos diag.Position, message, hint string) {

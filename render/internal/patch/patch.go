@@ -2,7 +2,7 @@
 // patches (RFC 6902), with the targets of kustomize.
 //
 // Every value of a result keeps its source position, whether it comes from the document or
-// from a patch. Messages name fields and objects but never values, which may be secret.
+// from a patch. Messages name fields, objects and list items but never values, which may be secret.
 package patch
 
 import (
@@ -49,6 +49,17 @@ type Stage struct {
 	Pos diag.Position
 	// Value is null if the patch deletes the document.
 	Value lang.Value
+	// Added has the items that a strategic merge patch adds to merged lists.
+	Added []AddedItem
+}
+
+// AddedItem is a list item whose key no item of the list had.
+type AddedItem struct {
+	Pos diag.Position
+	// Key is the field that identifies the items of the list, and Name is its value as JSON.
+	Key, Name string
+	// Existing has the names of the items that the list had.
+	Existing []string
 }
 
 // Load reads and validates patches. Errors are a [diag.List].
@@ -146,17 +157,18 @@ func (s *Set) Apply(document lang.Value, findNamespace func(lang.Value) string) 
 			continue
 		}
 
-		patched, err := p.apply(document)
+		stage, err := p.apply(document)
 		if err != nil {
 			firstErr = attributeError(err, id)
 			continue
 		}
 
-		stages = append(stages, Stage{Pos: p.body.Pos, Value: patched})
-		if patched.Kind == lang.Null {
+		stage.Pos = p.body.Pos
+		stages = append(stages, stage)
+		if stage.Value.Kind == lang.Null {
 			break
 		}
-		document = patched
+		document = stage.Value
 	}
 	return stages, firstErr
 }
@@ -168,15 +180,16 @@ func (p *patch) selects(id identity, document lang.Value) bool {
 	return identify(p.body).names(id)
 }
 
-func (p *patch) apply(document lang.Value) (lang.Value, error) {
+func (p *patch) apply(document lang.Value) (Stage, error) {
 	switch {
 	case readDirective(p.body) == directiveDelete:
-		return lang.Value{}, nil
+		return Stage{}, nil
 	case sops.HasMetadata(document):
 		hint := "edit the encrypted file with sops, or narrow the patch's target"
-		return lang.Value{}, newError(CodeInapplicable, p.body.Pos, "an object that is encrypted by SOPS cannot be patched", hint)
+		return Stage{}, newError(CodeInapplicable, p.body.Pos, "an object that is encrypted by SOPS cannot be patched", hint)
 	case p.body.Kind == lang.List:
-		return applyOperations(document, p.body.Items)
+		patched, err := applyOperations(document, p.body.Items)
+		return Stage{Value: patched}, err
 	}
 	return mergePatch(document, p.body, p.deletions)
 }

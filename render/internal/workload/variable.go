@@ -37,10 +37,12 @@ type scope struct {
 	inherited []string
 	// hasUnknownSource says that envFrom imports keys that the documents do not list.
 	hasUnknownSource bool
+	// isFromPatch is the argument of [Index.Check].
+	isFromPatch func(path string) bool
 }
 
 // checkVariables warns of each $(NAME) that a node would leave unexpanded.
-func (x *Index) checkVariables(c container) (found []api.Problem) {
+func (x *Index) checkVariables(c container, isFromPatch func(path string) bool) (found []api.Problem) {
 	values := c.listValues()
 	words := c.listWords()
 	for i, mount := range c.VolumeMounts {
@@ -53,6 +55,7 @@ func (x *Index) checkVariables(c container) (found []api.Problem) {
 	}
 
 	s := x.buildScope(c)
+	s.isFromPatch = isFromPatch
 	for i, value := range values {
 		for _, name := range envvar.ListReferences(value.value) {
 			found = append(found, s.checkEntry(i, value, name)...)
@@ -147,6 +150,10 @@ func (s scope) checkEntry(index int, value text, name string) []api.Problem {
 	own := s.Env[index].Name
 	message := fmt.Sprintf("%s refers to $(%s), which is defined after it, so the reference stays as text", own, name)
 	hint := fmt.Sprintf("define %s before %s", name, own)
+	if s.isFromPatch(value.path) {
+		hint = fmt.Sprintf("list '- name: %s' ahead of %s in the patch; a patch puts its new items first", name, own)
+	}
+
 	if defined == index {
 		message = own + " refers to itself, so the reference stays as text"
 		hint = "write the whole value, or extend it in a shell; a reference cannot read the image's variables"

@@ -24,8 +24,9 @@ const (
 	CodeUnsplitCommand     = "UnsplitCommand"
 )
 
-// Check returns the warnings about an object. It is safe for concurrent use.
-func (x *Index) Check(o object.Object) []api.Problem {
+// Check returns the warnings about an object. It is safe for concurrent use. isFromPatch
+// reports whether a field lies in a list item that a patch has added.
+func (x *Index) Check(o object.Object, isFromPatch func(path string) bool) []api.Problem {
 	switch key := o.Key(); key {
 	case api.Autoscaler.Key(key.Namespace, key.Name):
 		return x.checkAutoscaler(o)
@@ -35,7 +36,7 @@ func (x *Index) Check(o object.Object) []api.Problem {
 
 	var found []api.Problem
 	for _, c := range listContainers(o) {
-		found = slices.Concat(found, x.checkVariables(c), x.checkPorts(c), checkCommands(c), checkObjectTexts(c))
+		found = slices.Concat(found, x.checkVariables(c, isFromPatch), x.checkPorts(c), checkCommands(c), checkObjectTexts(c))
 	}
 	return found
 }
