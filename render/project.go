@@ -72,6 +72,8 @@ type Project struct {
 	// Policies are files that say what the documents must be like, relative to
 	// the directory.
 	Policies []string
+	// PolicyPos is where each of Policies is listed.
+	PolicyPos map[string]diag.Position
 	// Schemas are files and directories with the CustomResourceDefinitions of
 	// kinds that the documents use, relative to the directory.
 	Schemas []string
@@ -357,6 +359,8 @@ type projectReader struct {
 	// data is the text of the file. manifest is its value, once an inline patch needs it.
 	data     []byte
 	manifest *lang.Value
+	// environmentKeys are the environments that units name, which may be defined later in the file.
+	environmentKeys []environmentKey
 }
 
 func (r *projectReader) read(n *yaml.Node) {
@@ -386,7 +390,7 @@ func (r *projectReader) read(n *yaml.Node) {
 		case "environments":
 			r.fields(v, ".environments", nil, r.environment)
 		case "policies":
-			r.p.Policies = r.paths(v, ".policies")
+			r.readPolicies(v)
 		case "schemas":
 			r.p.Schemas = r.paths(v, ".schemas")
 		case "modcache":
@@ -494,6 +498,14 @@ func (r *projectReader) paths(n *yaml.Node, at string) []string {
 		all = append(all, r.path(item, fmt.Sprintf("%s[%d]", at, i)))
 	}
 	return all
+}
+
+func (r *projectReader) readPolicies(n *yaml.Node) {
+	r.p.Policies = r.paths(n, ".policies")
+	r.p.PolicyPos = map[string]diag.Position{}
+	for i, name := range r.p.Policies {
+		r.p.PolicyPos[name] = nodePos(resolved(n).Content[i])
+	}
 }
 
 func (r *projectReader) fail(pos diag.Position, at, message, hint string) {

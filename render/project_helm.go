@@ -25,7 +25,7 @@ func (r *projectReader) readHelm(u *Unit, n *yaml.Node, at string) {
 			h.Values = r.readValues(v, at)
 		case "environments":
 			u.HelmValues = map[string][]string{}
-			r.fields(v, at, nil, func(name string, v *yaml.Node) {
+			r.readByEnvironment(v, at, func(name string, v *yaml.Node) {
 				u.HelmValues[name] = nil
 				r.fields(v, at+"."+name, []string{"values"}, func(_ string, v *yaml.Node) {
 					u.HelmValues[name] = r.readValues(v, at+"."+name+".values")

@@ -18,7 +18,7 @@ import (
 // readUnitEnvironments reads what a unit has in single environments.
 func (r *projectReader) readUnitEnvironments(u *Unit, n *yaml.Node, at string) {
 	u.EnvironmentPatches = map[string][]lang.Patch{}
-	r.fields(n, at, nil, func(name string, v *yaml.Node) {
+	r.readByEnvironment(n, at, func(name string, v *yaml.Node) {
 		u.EnvironmentPatches[name] = nil
 		r.fields(v, at+"."+name, []string{"patches"}, func(_ string, v *yaml.Node) {
 			steps := []string{"units", u.Name, "environments", name, "patches"}

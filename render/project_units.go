@@ -2,8 +2,6 @@ package render
 
 import (
 	"fmt"
-	"iter"
-	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -32,19 +30,28 @@ func (r *projectReader) whole() {
 // checkUnitEnvironments reports the values and patches for environments that do not exist.
 func (r *projectReader) checkUnitEnvironments() {
 	known := r.p.EnvironmentNames()
-	check := func(u Unit, field string, names iter.Seq[string]) {
-		for _, name := range slices.Sorted(names) {
-			if !slices.Contains(known, name) {
-				d := diag.From(unknown("environment", name, known))[0]
-				r.fail(u.Pos, ".units."+u.Name+field+name, d.Message, d.Hint)
-			}
+	for _, key := range r.environmentKeys {
+		if !slices.Contains(known, key.name) {
+			d := diag.From(unknown("environment", key.name, known))[0]
+			r.fail(key.pos, key.at, d.Message, d.Hint)
 		}
 	}
+}
 
-	for _, u := range r.p.Units {
-		check(u, ".helm.environments.", maps.Keys(u.HelmValues))
-		check(u, ".environments.", maps.Keys(u.EnvironmentPatches))
-	}
+// environmentKey is the name of an environment as a key inside a unit.
+type environmentKey struct {
+	name, at string
+	pos      diag.Position
+}
+
+// readByEnvironment is fields for a mapping whose keys must name environments.
+func (r *projectReader) readByEnvironment(n *yaml.Node, at string, each func(name string, v *yaml.Node)) {
+	r.fields(n, at, nil, func(name string, v *yaml.Node) {
+		pairs := resolved(n).Content
+		key := pairs[slices.Index(pairs, v)-1]
+		r.environmentKeys = append(r.environmentKeys, environmentKey{name: name, at: at + "." + name, pos: nodePos(key)})
+		each(name, v)
+	})
 }
 
 func (r *projectReader) unit(name string, n *yaml.Node) {
