@@ -291,9 +291,18 @@ func (v *survey) unreadFiles() {
 		case unread.IsCode(name): // see findUnreadSources
 		case v.under(name, v.Policies) || v.under(name, v.Schemas) || render.IsWritten(v.o.FS, name):
 		default:
-			v.report(unreadFile, diag.Position{File: name}, "no unit, test or policy of the project reads it", "remove it, or list it in "+render.ProjectFile+" under units, policies, schemas or lint.ignore")
+			v.reportUnread(name)
 		}
 	}
+}
+
+// reportUnread leaves the values of charts to the rule of writ check.
+func (v *survey) reportUnread(name string) {
+	if warnings := unread.FindSpareValues(v.o.FS, name, v.EnvironmentNames()); len(warnings) > 0 {
+		v.addInScope(warnings)
+		return
+	}
+	v.report(unreadFile, diag.Position{File: name}, "no unit, test or policy of the project reads it", "remove it, or list it in "+render.ProjectFile+" under units, policies, schemas or lint.ignore")
 }
 
 // under reports whether a file is one of those that are named relative to the

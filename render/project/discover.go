@@ -281,5 +281,5 @@ func (l *loader) findStrays(r *Result) (warnings diag.List) {
 		}
 	}
 
-	return append(warnings, r.findSparePatches()...)
+	return append(warnings, l.findSparePatches(r)...)
 }

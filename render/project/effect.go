@@ -1,6 +1,7 @@
 package project
 
 import (
+	"context"
 	"io/fs"
 	"path"
 	"slices"
@@ -23,7 +24,7 @@ func identifyTarget(t render.Target) programKey {
 
 // findIneffective warns of the source files and inputs that reach no document and no test.
 // It judges the project as writ.yaml describes it, so DIR and DIR/... have the same findings.
-func (l *loader) findIneffective(r *Result) diag.List {
+func (l *loader) findIneffective(ctx context.Context, r *Result) diag.List {
 	namesProgram := (l.Entry != "" && l.Entry != "...") || len(l.files) > 0 || l.Targets != nil
 	hasDocuments := slices.ContainsFunc(r.Programs, func(p why.Rendering) bool { return len(p.Bundle.Documents) > 0 })
 	if namesProgram || !hasDocuments { // a module without documents is a library
@@ -62,7 +63,7 @@ func (l *loader) findIneffective(r *Result) diag.List {
 	warnings = append(warnings, dropExplained(project.FindSources(), r.Programs)...)
 	r.isFullyListed = project.Extent == unread.Listed && !project.IsPartial
 	if r.isFullyListed && l.discovery != nil {
-		warnings = append(warnings, l.findUnlistedManifests(project)...)
+		warnings = append(warnings, l.findUnlistedManifests(ctx, r, project)...)
 	}
 	return warnings
 }
@@ -151,13 +152,14 @@ func classifyInput(bundles []*render.Bundle, name string) unread.InputUse {
 
 // findUnlistedManifests warns of the manifests, charts and kustomizations that DIR/... checks,
 // but that no unit renders.
-func (l *loader) findUnlistedManifests(p *unread.Project) diag.List {
+func (l *loader) findUnlistedManifests(ctx context.Context, r *Result, p *unread.Project) diag.List {
 	s := l.newScope()
 	s.Trees = nil
 	s.Dirs = []string{l.subdir}
 	s.Reads = p.Reads
 	s.Exclude = slices.Concat(s.Exclude, p.Exclude, []string{"lib"})
-	l.reportTools(&s)
+	l.reportTools(&s, r)
+	l.reportPatches(ctx, &s)
 
 	isListed := map[string]bool{}
 	for _, t := range p.Targets {
@@ -174,12 +176,34 @@ func (l *loader) findUnlistedManifests(p *unread.Project) diag.List {
 	return unread.FindFiles(s)
 }
 
-// reportTools extends a search to the charts and kustomizations that writ.yaml does not name.
-func (l *loader) reportTools(s *unread.Scope) {
+// reportTools extends a search to the charts, values and kustomizations that writ.yaml does not name.
+func (l *loader) reportTools(s *unread.Scope, r *Result) {
 	s.ReportTools = true
+	s.ReportSpareValues = l.discovery != nil || !slices.ContainsFunc(r.Programs, mayNameValues)
+	s.Environments = l.File.EnvironmentNames()
 
 	repository := l.readRepository()
 	for _, release := range repository.Releases {
 		s.Exclude = append(s.Exclude, path.Join(l.subdir, release.Chart))
+	}
+}
+
+// mayNameValues reports whether a program has objects of Argo CD or Flux, whose values files
+// are known only if the objects are followed.
+func mayNameValues(p why.Rendering) bool {
+	return slices.ContainsFunc(p.Bundle.Documents, func(d render.Document) bool {
+		return slices.Contains([]string{"Application", "ApplicationSet", "HelmRelease"}, d.Object.Kind())
+	})
+}
+
+// reportPatches makes a search tell patches from manifests, if the project has units.
+func (l *loader) reportPatches(ctx context.Context, s *unread.Scope) {
+	if len(l.writtenUnits) == 0 {
+		return
+	}
+
+	s.IsPartial = func(name string) bool {
+		b, err := render.Render(ctx, render.Options{FS: s.FS, Entry: name})
+		return err == nil && !slices.ContainsFunc(b.Documents, func(d render.Document) bool { return !l.isIncomplete(ctx, d) })
 	}
 }

@@ -85,17 +85,17 @@ func (p *Project) Load(ctx context.Context) (*Result, error) {
 	defer l.close()
 	l.warnOfSetup()
 	r, err := l.load(ctx, p.Mode)
-	l.warnOfResult(r, err)
+	l.warnOfResult(ctx, r, err)
 	return r, err
 }
 
 // warnOfResult passes on what was not followed and, unless loading has failed, what was not read.
-func (l *loader) warnOfResult(r *Result, err error) {
+func (l *loader) warnOfResult(ctx context.Context, r *Result, err error) {
 	if r != nil {
 		l.warn(diag.From(l.Locate(r.followed.warnings.Err())))
 	}
 	if err == nil && (l.isTree() || l.WarnUnread) && l.Warn != nil {
-		l.warn(diag.From(l.Locate(l.findUnreadFiles(r).Err())))
+		l.warn(diag.From(l.Locate(l.findUnreadFiles(ctx, r).Err())))
 	}
 }
 

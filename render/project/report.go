@@ -117,7 +117,7 @@ func (x *reporter) finishLoad(ctx context.Context, r *Result, loadErrors []envir
 	}
 
 	x.warnOfSetup()
-	x.warnOfResult(r, nil)
+	x.warnOfResult(ctx, r, nil)
 	return true
 }
 
@@ -139,7 +139,7 @@ func (x *reporter) checkResult(ctx context.Context, r *Result) (*check.Report, e
 	if err := x.explainFindings(ctx, r, report); err != nil {
 		return nil, err
 	}
-	x.addFileWarnings(r, salvages, report)
+	x.addFileWarnings(ctx, r, salvages, report)
 	r.nameOwners(report)
 	report.Relocate(locate.From(x.Root))
 	report.Add(x.failures)
@@ -314,7 +314,7 @@ func (x *reporter) explainFindings(ctx context.Context, r *Result, report *check
 }
 
 // addFileWarnings adds the warnings about what was not followed, read or listed.
-func (x *reporter) addFileWarnings(r *Result, salvages []*salvage, report *check.Report) {
+func (x *reporter) addFileWarnings(ctx context.Context, r *Result, salvages []*salvage, report *check.Report) {
 	addWarnings(report, r.followed.warnings)
 	addWarnings(report, x.dropIgnored(editor.CheckLibrary(x.root.FS())))
 	addWarnings(report, x.findUnreadSettings())
@@ -325,7 +325,7 @@ func (x *reporter) addFileWarnings(r *Result, salvages []*salvage, report *check
 
 	// Discovery outlines a failed program. In a project, the files that it would read are unknown.
 	if len(x.failures.Findings) == 0 || x.discovery != nil {
-		addWarnings(report, x.findUnreadFiles(r))
+		addWarnings(report, x.findUnreadFiles(ctx, r))
 	}
 	if x.discovery != nil && len(x.Units)+len(x.files) == 0 {
 		addNewFindings(report, x.findUnlisted(r, salvages))

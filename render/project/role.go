@@ -53,7 +53,8 @@ func (l *loader) assignRoles(ctx context.Context, r *Result) {
 		for _, name := range b.listReads() {
 			includers[name] = append(includers[name], b)
 		}
-		if b.Language == render.Kustomize && b.Bundle != nil && !b.isGenerated() {
+		acceptsPatches := b.Language == render.Kustomize || (b.IsDeclared && len(l.writtenUnits) > 0)
+		if acceptsPatches && b.Bundle != nil && !b.isGenerated() {
 			for _, d := range b.Bundle.Documents {
 				patchable[object.Key{Kind: d.Object.Kind(), Name: d.Object.Name()}] = true
 			}
@@ -156,7 +157,7 @@ func (l *loader) findIncludableFile(b *Build, entry string) string {
 }
 
 // classifyManifests recognizes a spare patch by two of three signs: a kustomization leaves
-// it out, one builds an object of its name, and it lacks required fields.
+// it out, a kustomization or a unit builds an object of its name, and it lacks required fields.
 func (l *loader) classifyManifests(ctx context.Context, b *Build, patchable map[object.Key]bool) Role {
 	files := b.listReads()
 	if len(files) == 0 || len(patchable) == 0 && l.discovery.added[b.Target.Unit] == "" {
@@ -202,7 +203,7 @@ func (l *loader) isIncomplete(ctx context.Context, d render.Document) bool {
 }
 
 // findSparePatches returns a warning for each, since they are not validated.
-func (r *Result) findSparePatches() (warnings diag.List) {
+func (l *loader) findSparePatches(r *Result) (warnings diag.List) {
 	seen := map[string]bool{}
 	for _, b := range r.builds {
 		if b.Role != SparePatch {
@@ -211,9 +212,16 @@ func (r *Result) findSparePatches() (warnings diag.List) {
 		for _, name := range b.listReads() {
 			if b.EntryPoint.IsZero() && !seen[name] {
 				seen[name] = true
-				warnings = append(warnings, unread.DescribeSparePatch(name))
+				warnings = append(warnings, l.describeSparePatch(name))
 			}
 		}
 	}
 	return warnings
+}
+
+func (l *loader) describeSparePatch(name string) diag.Diagnostic {
+	if len(l.writtenUnits) > 0 && !unread.IsBelowKustomization(l.root.FS(), name) {
+		return unread.DescribeUnitPatch(name)
+	}
+	return unread.DescribeSparePatch(name)
 }

@@ -1,6 +1,7 @@
 package project
 
 import (
+	"context"
 	"io/fs"
 	"path"
 	"path/filepath"
@@ -51,13 +52,13 @@ func (l *loader) newScope() unread.Scope {
 }
 
 // findUnreadFiles warns of the files and inputs that have no effect, once for each.
-func (l *loader) findUnreadFiles(r *Result) diag.List {
+func (l *loader) findUnreadFiles(ctx context.Context, r *Result) diag.List {
 	if r.unread != nil {
 		return slices.Clone(r.unread)
 	}
 
 	// A source file's own warning replaces the warning about its program.
-	found := l.dropIgnored(l.findIneffective(r))
+	found := l.dropIgnored(l.findIneffective(ctx, r))
 	isReported := map[string]bool{}
 	for _, d := range found {
 		isReported[d.Pos.File] = unread.IsCode(d.Pos.File)
@@ -65,7 +66,7 @@ func (l *loader) findUnreadFiles(r *Result) diag.List {
 			isReported[path.Dir(d.Pos.File)] = true
 		}
 	}
-	searched := slices.DeleteFunc(l.searchUnreadFiles(r), func(d diag.Diagnostic) bool { return isReported[d.Pos.File] })
+	searched := slices.DeleteFunc(l.searchUnreadFiles(ctx, r), func(d diag.Diagnostic) bool { return isReported[d.Pos.File] })
 
 	// For any other file, the search of the selected programs knows the more exact reason.
 	clear(isReported)
@@ -78,7 +79,7 @@ func (l *loader) findUnreadFiles(r *Result) diag.List {
 	return slices.Clone(r.unread)
 }
 
-func (l *loader) searchUnreadFiles(r *Result) diag.List {
+func (l *loader) searchUnreadFiles(ctx context.Context, r *Result) diag.List {
 	s := l.newScope()
 	s.Reads, s.Exclude = l.collectReads(r.Programs), append(s.Exclude, r.followed.accounted...)
 	if l.Entry == "" && len(l.Units) == 0 && len(l.files) == 0 {
@@ -100,8 +101,9 @@ func (l *loader) searchUnreadFiles(r *Result) diag.List {
 	s.ReportValues = l.Entry == "" && len(l.writtenUnits) > 0
 
 	if r.isFullyListed && l.discovery == nil {
-		l.reportTools(&s)
+		l.reportTools(&s, r)
 	}
+	l.reportPatches(ctx, &s)
 
 	s.Programs, s.IsSubmodule = l.listAllPrograms(), l.isSubmodule
 	return l.dropIgnored(append(unread.FindFiles(s), l.findStrays(r)...))

@@ -44,6 +44,13 @@ type Scope struct {
 	// ReportTools lists the charts and kustomizations outside of Trees too. Reads must then be
 	// those of all programs.
 	ReportTools bool
+	// ReportSpareValues warns of the values files that lie beside no chart too. Reads must then
+	// be those of all programs. Environments has the names of the project's environments.
+	ReportSpareValues bool
+	Environments      []string
+	// IsPartial is set for a project with units, which can have patches. It reports whether
+	// a manifest holds only parts of objects.
+	IsPartial func(name string) bool
 	// Settings are for the tests and other programs that the search comes across.
 	Settings lang.Settings
 	// IsSubmodule is optional. It is asked about the empty directories in Trees.
@@ -285,8 +292,12 @@ func (w *walker) addFile(name string) {
 			w.found.Manifests = append(w.found.Manifests, name)
 		case IsBelowKustomization(w.FS, name) && isJSONPatch(name, data):
 			w.extras = append(w.extras, newWarning(name, "looks like a JSON patch, but no kustomization lists it", "add it to patches, with a target"))
+		case w.IsPartial != nil && base[0] != '.' && isJSONPatch(name, data):
+			w.extras = append(w.extras, DescribeUnitPatch(name))
 		case w.isInTree(name) && IsMalformed(name, data):
 			w.found.Skipped = append(w.found.Skipped, newLimit(name, "looks like a manifest, but is a template or has a syntax error", "run 'writ check' on the file to see the error"))
+		case w.ReportSpareValues:
+			w.extras = append(w.extras, FindSpareValues(w.FS, name, w.Environments)...)
 		}
 	}
 }

@@ -23,7 +23,11 @@ func FindFiles(s Scope) diag.List {
 		}
 	}
 	for _, name := range found.Manifests {
-		warnings = append(warnings, describeManifest(s.FS, name))
+		if s.IsPartial != nil && !IsBelowKustomization(s.FS, name) && s.IsPartial(name) {
+			warnings = append(warnings, DescribeUnitPatch(name))
+		} else {
+			warnings = append(warnings, describeManifest(s.FS, name))
+		}
 	}
 	return warnings
 }
@@ -71,6 +75,11 @@ func describeValues(name string) diag.Diagnostic {
 // DescribeSparePatch says why a part of an object is not validated.
 func DescribeSparePatch(name string) diag.Diagnostic {
 	return newWarning(name, "looks like a patch, but no kustomization lists it", "add it to patches or resources, or remove it")
+}
+
+// DescribeUnitPatch is DescribeSparePatch for a file outside of kustomizations.
+func DescribeUnitPatch(name string) diag.Diagnostic {
+	return newWarning(name, "looks like a patch, but no unit lists it", "list it under a unit's patches in "+render.ProjectFile+", or remove it")
 }
 
 // FindStray returns a warning for an unread manifest if its directory has a program.
