@@ -304,6 +304,9 @@ func (t *tracer) disjunction(c conjunct, arms []ast.Expr, depth int) {
 			d.effect = lang.Overridden
 		}
 		s := d.step(lang.StepDefault, depth)
+		if d.effect == lang.Overridden && isRejectedDefault(v, c.of) {
+			s.Note = "a constraint rejects it"
+		}
 		t.add(s, v)
 		if refers(e) {
 			// CUE forgets a default that another alternative admits, as in *x | int,

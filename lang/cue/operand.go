@@ -141,3 +141,14 @@ func listDistinct(all []placedValue) (distinct []placedValue) {
 	}
 	return distinct
 }
+
+// isRejectedDefault reports whether a constraint of a field, and not a value, excludes a default.
+func isRejectedDefault(marked, field cue.Value) bool {
+	if findNode(field) == nil || !marked.Exists() || marked.Kind()&scalarKinds == 0 {
+		return false
+	}
+
+	operands := newVertex(field).listOperands()
+	rejects := func(operand cue.Value) bool { return operand.Err() == nil && !agree(operand, marked.Eval()) }
+	return len(listConcreteScalars(operands)) == 0 && slices.ContainsFunc(operands, rejects)
+}
