@@ -179,7 +179,7 @@ func (l *loader) findUnlistedManifests(ctx context.Context, r *Result, p *unread
 // reportTools extends a search to the charts, values and kustomizations that writ.yaml does not name.
 func (l *loader) reportTools(s *unread.Scope, r *Result) {
 	s.ReportTools = true
-	s.ReportSpareValues = l.discovery != nil || !slices.ContainsFunc(r.Programs, mayNameValues)
+	s.ReportSpareValues = !slices.ContainsFunc(r.Programs, mayNameValues)
 	s.Environments = l.File.EnvironmentNames()
 
 	repository := l.readRepository()
@@ -189,7 +189,7 @@ func (l *loader) reportTools(s *unread.Scope, r *Result) {
 }
 
 // mayNameValues reports whether a program has objects of Argo CD or Flux, whose values files
-// are known only if the objects are followed.
+// are unknown if an object cannot be followed.
 func mayNameValues(p why.Rendering) bool {
 	return slices.ContainsFunc(p.Bundle.Documents, func(d render.Document) bool {
 		return slices.Contains([]string{"Application", "ApplicationSet", "HelmRelease"}, d.Object.Kind())
