@@ -121,7 +121,7 @@ func listSelectionNotes(field vertex, name string) (notes []diag.Note) {
 	near, hasNear := table.findChild(selection.findNearest())
 
 	switch {
-	case hasNear && (op == cue.IndexOp || isEntry) && len(selection.name) > 1:
+	case hasNear && (op == cue.IndexOp || isEntry):
 		notes = append(notes, diag.Note{Pos: near.findUserPosition(), Text: fmt.Sprintf("the similar key %q may be the typo", near.name())})
 	case isEntry:
 		notes = append(notes, diag.Note{Pos: table.findUserPosition(), Text: fmt.Sprintf("this entry has no field %q", selection.name)})

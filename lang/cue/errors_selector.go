@@ -34,7 +34,13 @@ type failedSelection struct {
 	selectable []string
 }
 
-func (s failedSelection) findNearest() string { return spelling.Nearest(s.name, s.selectable) }
+// findNearest returns "" for a name of one letter, to which every other letter is equally near.
+func (s failedSelection) findNearest() string {
+	if len(s.name) < 2 {
+		return ""
+	}
+	return spelling.Nearest(s.name, s.selectable)
+}
 
 // findFailedSelection returns where the expressions of a field fail to select name, which may
 // be quoted.

@@ -56,7 +56,7 @@ var grammar = map[string][]string{
 	"rare": {"_mixin", "lib.#Open", "...", "apps: struct.MaxFields(<digit>0)", "apps: _all", "len: <digit>", "g: w: 1", "_unused<new>: <struct>.nothing"},
 	"mistake": {
 		"<target>: typo: 1", `<target>: <option>: "text"`, "<target>: w: int", "n<new>!: int", "n<new>: nowhere", "_assert<new>: <number> & >50",
-		"n<new>: <struct>.nothing", `if <condition> {error("forbidden")}`, "if _unset {n<new>: 1}", "#Bad<new>: 1 & 2", "n<new>: _unset", "<name>: {",
+		"n<new>: <struct>.nothing", "n<new>: apps.as", "n<new>: <struct>.sun", `if <condition> {error("forbidden")}`, "if _unset {n<new>: 1}", "#Bad<new>: 1 & 2", "n<new>: _unset", "<name>: {",
 	},
 
 	"app": {"web", "api", "_db"},

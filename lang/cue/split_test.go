@@ -88,6 +88,7 @@ var tableLayouts = []struct{ name, shared, app, entry string }{
 	{"a loop and a second table", "for n, _ in _names {apps: (n): image: _t[n]}", "_names: s%d: true", `_t: s%d: "s%[1]d:1"`},
 	{"a loop over a list", "for s in _t {apps: (s.name): image: s.image}\n_t: [", "// %d", `{name: "s%d", image: "s%[1]d:1"},`},
 	{"YAML", "_t: _ @embed(file=t.yaml)\napps: [N=string]: image: _t[N]", "apps: s%d: port: 1", `s%d: "s%[1]d:1"`},
+	{"TOML", "_t: _ @embed(file=t.toml)\napps: [N=string]: image: _t[N]", "apps: s%d: port: 1", `s%d = "s%[1]d:1"`},
 	{"a loop over YAML", "_t: _ @embed(file=t.yaml)\nfor s in _t {apps: (s.name): image: s.image}", "// %d", `- {name: s%d, image: "s%[1]d:1"}`},
 }
 
@@ -109,6 +110,7 @@ func TestSplitReadsOneEntryOfATable(t *testing.T) {
 					"cue.mod/module.cue": {Data: []byte(`module: "example.test", language: version: "v0.17.0"`)},
 					"a.cue":              {Data: []byte(source)},
 					"t.yaml":             {Data: []byte(table)},
+					"t.toml":             {Data: []byte(table)},
 				}
 				return lang.Program{FS: files, Entry: ".", Offers: map[string]string{"env": "dev"}}
 			}

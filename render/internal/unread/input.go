@@ -143,7 +143,7 @@ func (p *Project) describeInput(input *writtenInput) diag.Diagnostic {
 		d.Hint = "remove one of them; a unit's input overrides an environment's, which overrides the project's"
 	case input.isDeclared:
 		d.Message = hasNoEffect + "programs declare it, but never refer to it"
-		d.Hint = "use it in a program, or remove it"
+		d.Hint = "use it in a program, or remove it and its declarations in the programs"
 	case input.Where == "project":
 		d.Message = "no program uses the input " + input.name
 		d.Hint = "remove it, or declare it in a program"

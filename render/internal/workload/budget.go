@@ -38,11 +38,17 @@ func (x *Index) checkBudget(o object.Object) []api.Problem {
 		return nil
 	}
 
+	// A percentage is rounded up, so one more pod may not be enough.
+	enough := pods + 1
+	for enough < manyPods && disruption.CountDesired(b.Spec, enough) >= enough {
+		enough++
+	}
+
 	available := fmt.Sprintf("the replica count is %d", pods)
-	hint := "raise the replicas, or set maxUnavailable: 1 instead"
+	hint := fmt.Sprintf("raise the replicas to %d, or set maxUnavailable: 1 instead", enough)
 	if isAutoscaled {
 		available = fmt.Sprintf("the autoscaler's minimum is %d", pods)
-		hint = "raise the autoscaler's minimum, or set maxUnavailable: 1 instead"
+		hint = fmt.Sprintf("raise the autoscaler's minimum to %d, or set maxUnavailable: 1 instead", enough)
 	}
 	return []api.Problem{newWarning(CodeBlockedEviction, path, hint, "allows no eviction, so it blocks node drains: %d must stay available, and %s", desired, available)}
 }
