@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	gocmp "github.com/google/go-cmp/cmp"
+
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/cue"
 	"github.com/writ-dev/writ/lang/langtest"
@@ -215,6 +217,23 @@ teams: {[string]: #T, a: {}, b: {}, c: {}}`,
 		if got := compareWithWhole(t.Context(), e, newSingleFile(source)); got.difference != "" {
 			t.Errorf("%s\n%s", source, got.difference)
 		}
+	}
+}
+
+// With only its first declaration, the pruned struct would be the definition itself.
+func TestPrunedExplanationNamesTheDefinition(t *testing.T) {
+	p := newSingleFile("#T: {x: *1 | int, z: *x | int, w?: int}\na: #T\na: {w: 2}\nb: a.z")
+	p.Explain = []string{".b"}
+
+	want, wantErr := cue.Evaluator{}.Eval(t.Context(), p)
+	p.OnlyExplained = true
+	got, gotErr := cue.Evaluator{}.Eval(t.Context(), p)
+	if err := cmp.Or(wantErr, gotErr); err != nil {
+		t.Fatal(err)
+	}
+
+	if difference := gocmp.Diff(want.Explained, got.Explained); difference != "" {
+		t.Error(difference)
 	}
 }
 

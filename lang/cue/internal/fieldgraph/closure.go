@@ -179,6 +179,8 @@ func (c *closure) addParent(f *field) {
 	switch {
 	case c.extent == WholeParts && f.parent != c.graph.root:
 		c.pending = append(c.pending, f.parent) // the error for a missing field names a sibling
+	case i >= 0 && !f.parent.hasOnlyPatternShapes():
+		c.addHeaders(all) // or CUE might share a definition's value, which explanations show
 	case i >= 0:
 		c.addHeaders(all[i : i+1])
 	case len(f.generators) > 0:
