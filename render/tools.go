@@ -71,7 +71,9 @@ func (e toolEvaluator) Eval(ctx context.Context, p lang.Program) (*lang.Result, 
 			return nil, err
 		}
 
-		chart.Sources, chart.Overrides, chart.SkipTests = values, p.Settings.Overrides, true
+		chart.Sources = values
+		chart.Overrides = p.Settings.Overrides
+		chart.SkipTests = true
 		for _, v := range values {
 			chart.Values = append(chart.Values, encode(v))
 		}

@@ -334,7 +334,7 @@ func (e *exporter) parts(v cue.Value) iter.Seq2[part, cue.Value] {
 				p.key = labelPlace(e.window)
 			}
 
-			at.BaseValue = arc // as where a value is that of another field
+			at.BaseValue = arc // the window shares the value of the field
 			value, _ := e.window.Default()
 			if !yield(p, value) {
 				return

@@ -1,7 +1,7 @@
 // Package lint finds in sources what is not wrong and likely to become so. It
 // evaluates programs only to compare their Dependencies with their settings, and to tell a
-// program from a package that its subdirectories share. The rules are those of the languages, those of this package
-// about projects, and those about what has a finding ignored:
+// program from a package that its subdirectories share. It applies each language's rules,
+// this package's rules about projects, and rules about the comments that ignore a finding:
 //
 //	x: 0755 # writ:ignore OctalNumber the file mode, as kubectl reads it
 //

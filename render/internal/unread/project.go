@@ -50,7 +50,7 @@ type Project struct {
 	Targets []render.Target
 	// Settings are for tests and policies.
 	Settings lang.Settings
-	// Inputs are those of the command line.
+	// Inputs holds the inputs from the command line.
 	Inputs map[string]string
 	// Policies are the policy files.
 	Policies []string
