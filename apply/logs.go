@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"time"
 
@@ -60,18 +61,6 @@ func ReadCanaryLogs(ctx context.Context, c api.Client, logs MetricsClient, deplo
 	return tails, nil
 }
 
-// ReadCrashLogs returns recent logs of a pod's containers that have failed and are not ready.
-func ReadCrashLogs(ctx context.Context, logs MetricsClient, pod *corev1.Pod) (tails []LogTail) {
-	for _, s := range pod.Status.ContainerStatuses {
-		exit := findLastExit(s)
-		hasFailed := s.RestartCount > 0 || exit != nil && exit.ExitCode != 0
-		if hasFailed && !s.Ready {
-			tails = append(tails, readLogTail(ctx, logs, pod, s))
-		}
-	}
-	return tails
-}
-
 func countUnhealthy(pod *corev1.Pod) (n int) {
 	for _, s := range pod.Status.ContainerStatuses {
 		if !s.Ready || s.RestartCount > 0 {
@@ -86,44 +75,74 @@ func findLastExit(s corev1.ContainerStatus) *corev1.ContainerStateTerminated {
 	return cmp.Or(s.State.Terminated, s.LastTerminationState.Terminated)
 }
 
-// readLogTail reads the container's latest finished run, or its first. The node may be a
-// restart ahead of the status or behind it, so the other run is read if that one has no lines.
+// readLogTail reads the last lines of the container's latest finished run, or of its first.
 func readLogTail(ctx context.Context, logs MetricsClient, pod *corev1.Pod, s corev1.ContainerStatus) LogTail {
+	return readRun(ctx, logs, pod, s, "the last lines", client.LogOptions{TailLines: new(int64(maxLogLines)), LimitBytes: maxLogBytes}).LogTail
+}
+
+// readRun reads the container's latest finished run, or its first. The node may be a
+// restart ahead of the status or behind it, so the other run is read if that one has no lines.
+func readRun(ctx context.Context, logs MetricsClient, pod *corev1.Pod, s corev1.ContainerStatus, what string, o client.LogOptions) CrashLog {
 	exit := findLastExit(s)
 	isBackingOff := s.State.Waiting != nil && s.State.Waiting.Reason == "CrashLoopBackOff"
 	hasRestarted := (s.RestartCount > 0 || exit != nil) && s.State.Terminated == nil && !isBackingOff
 	subject := fmt.Sprintf("pod/%s, container %s", pod.Name, s.Name)
 
-	lines, err := readLogLines(ctx, logs, pod, s.Name, hasRestarted)
-	if len(lines) == 0 {
+	o.Container = s.Name
+	o.Previous = hasRestarted
+	log, err := readLogLines(ctx, logs, pod, o)
+	if len(log.Lines) == 0 {
 		var otherErr error
-		lines, otherErr = readLogLines(ctx, logs, pod, s.Name, !hasRestarted)
-		if len(lines) == 0 && err != nil && otherErr != nil {
-			return LogTail{Title: fmt.Sprintf("the log of %s cannot be read: %v", subject, err), Err: err}
+		o.Previous = !hasRestarted
+		log, otherErr = readLogLines(ctx, logs, pod, o)
+		if len(log.Lines) == 0 && err != nil && otherErr != nil {
+			return CrashLog{LogTail: LogTail{Title: fmt.Sprintf("the log of %s cannot be read: %v", subject, err), Err: err}}
 		}
 	}
 
-	if len(lines) == 0 {
-		lines = []string{"(no output)"}
+	if len(log.Lines) == 0 {
+		log.Lines = []string{"(no output)"}
 	}
 	if exit != nil {
 		subject += fmt.Sprintf(", exit code %d", exit.ExitCode)
 	}
-	return LogTail{Title: fmt.Sprintf("the last lines of %s, started %d times:", subject, s.RestartCount+1), Lines: lines}
+	log.Title = fmt.Sprintf("%s of %s, started %d times:", what, subject, s.RestartCount+1)
+	return log
 }
 
-func readLogLines(ctx context.Context, logs MetricsClient, pod *corev1.Pod, container string, previous bool) (lines []string, err error) {
-	log, err := logs.Logs(ctx, pod.Namespace, pod.Name, client.LogOptions{
-		Container: container, TailLines: new(int64(maxLogLines)), LimitBytes: maxLogBytes, Previous: previous,
-	})
+// readLogLines keeps the first and the last lines of a long log, and the start of a long line.
+func readLogLines(ctx context.Context, logs MetricsClient, pod *corev1.Pod, o client.LogOptions) (log CrashLog, _ error) {
+	stream, err := logs.Logs(ctx, pod.Namespace, pod.Name, o)
 	if err != nil {
-		return nil, err
+		return log, err
 	}
-	defer log.Close()
+	defer stream.Close()
 
-	scanner := bufio.NewScanner(log)
-	for scanner.Scan() {
-		lines = append(lines, scanner.Text())
+	reader := bufio.NewReaderSize(stream, maxLineBytes)
+	for {
+		start, isLong, err := reader.ReadLine()
+		if errors.Is(err, io.EOF) {
+			return log, nil
+		}
+		if err != nil {
+			if len(log.Lines) > 0 {
+				log.Lines = append(log.Lines, fmt.Sprintf("(the rest cannot be read: %v)", err))
+			}
+			return log, err
+		}
+
+		line := string(start)
+		if isLong {
+			line += "… (the line is longer)"
+		}
+		for isLong {
+			_, isLong, _ = reader.ReadLine() // the next read reports an error again
+		}
+
+		if len(log.Lines) == firstCrashLines+lastCrashLines {
+			log.Lines = slices.Delete(log.Lines, firstCrashLines, firstCrashLines+1)
+			log.Omitted++
+		}
+		log.Lines = append(log.Lines, line)
 	}
-	return lines, scanner.Err()
 }

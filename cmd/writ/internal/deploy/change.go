@@ -44,6 +44,9 @@ type Change struct {
 	isBlocked bool
 	shown     *progress
 	rollback  *apply.RollbackError
+	crashes   *crashPrinter
+	// crashNamespaces are the namespaces in which the change has pods.
+	crashNamespaces []string
 }
 
 // Prepare plans a project. With a saved plan it uses that instead, and p may be nil.
@@ -175,6 +178,8 @@ type Options struct {
 	AllowCutOffs bool
 	// AllowInterruptions is apply.Consent.Interrupt.
 	AllowInterruptions bool
+	// FailsOnCrashLoop ends the wait before its timeout if a workload keeps crashing.
+	FailsOnCrashLoop bool
 	// HidePlan prints neither the plan nor the result of a deletion.
 	HidePlan bool
 }

@@ -37,6 +37,8 @@ type Cluster struct {
 	ui           *terminal.Printer
 	kind         apply.Target
 	name, server string
+	// contextFlag is what a suggested command needs to select the context, if anything.
+	contextFlag string
 }
 
 // Close closes idle connections.

@@ -11,6 +11,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/locate"
@@ -180,6 +181,9 @@ func (f Connector) openCluster(r destination.Request) (*Cluster, error) {
 	if r.Target == check.Kubernetes {
 		c.Client = &kube.Cluster{Client: connection.Client}
 		c.kind = apply.Kube
+	}
+	if connection.Context != "" && (r.Context != "" || len(r.Pins) > 0) {
+		c.contextFlag = " --context " + shellword.Quote(connection.Context)
 	}
 	if f.Writes {
 		f.UI.StepOnce("cluster", c.name)

@@ -7,10 +7,15 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 )
 
@@ -46,12 +51,48 @@ func servePod(t *testing.T, status string, runs ...string) *client.Client {
 }
 
 func TestFailingContainersNeedOnlyNamespaceAccess(t *testing.T) {
-	var out strings.Builder
-	printFailingContainers(t.Context(), &terminal.Printer{Err: &out}, servePod(t, `"restartCount":1`, "disk full\n"), []apply.Progress{
-		{Key: api.Pod.Key("forbidden", "db")}, {Key: api.Pod.Key("shop", "db")}, {Key: api.Pod.Key("shop", "web")},
-	})
-	if strings.Count(out.String(), "disk full") != 1 {
-		t.Errorf("got %q, want the log once", &out)
+	c := servePod(t, `"state":{"terminated":{"exitCode":1}}`, "disk full\n")
+	out := printFailing(t, c, api.Pod.Key("forbidden", "db"), api.Pod.Key("shop", "db"), api.Pod.Key("shop", "web"))
+	if strings.Count(out, "disk full") != 1 {
+		t.Errorf("got %q, want the log once", out)
+	}
+}
+
+func printFailing(t *testing.T, c *client.Client, keys ...object.Key) (out string) {
+	var pending []apply.Progress
+	for _, key := range keys {
+		pending = append(pending, apply.Progress{Key: key})
+	}
+
+	p := newCrashPrinter(&Cluster{Direct: c, ui: new(terminal.Printer)}, func(text string) { out += text })
+	p.printFailing(t.Context(), pending)
+	return out
+}
+
+func TestLongCrashKeepsItsFirstAndLastLines(t *testing.T) {
+	log := "first\x1b[2J\n" + strings.Repeat("x", 100_000) + "\n" + strings.Repeat("middle\n", 1000) + "\x1b[31mlast\n"
+	out := printFailing(t, servePod(t, `"state":{"terminated":{"exitCode":1}}`, log), api.Pod.Key("shop", "db"))
+	for _, want := range []string{"    first\uFFFD[2J\n", "(the line is longer)\n", "903 lines are left out; to see all, run: writ logs db -c db -n shop --previous\n", "    last\n"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("want %q in:\n%s", want, out)
+		}
+	}
+}
+
+func TestCrashLoopWaitsForStartingPods(t *testing.T) {
+	web := api.Deployment.Key("shop", "web")
+	database := &corev1.Pod{}
+	start := time.Now()
+	l := crashLoops{firstCrash: map[object.Key]time.Time{}, starting: map[types.UID]bool{}}
+	l.observe(database, false, start)
+	l.keepsCrashing(web, 0, start)
+
+	l.observe(database, true, start.Add(time.Minute))
+	if l.keepsCrashing(web, 5, start.Add(time.Minute+time.Second)) {
+		t.Error("gave up although another pod was starting a second ago")
+	}
+	if !l.keepsCrashing(web, 6, start.Add(time.Minute+crashPatience)) {
+		t.Error("did not give up although no other pod is starting")
 	}
 }
 
@@ -84,11 +125,10 @@ func TestFailingContainerShowsTheRunThatFailed(t *testing.T) {
 		"unreadable":                {ended, nil, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var out strings.Builder
-			printFailingContainers(t.Context(), &terminal.Printer{Err: &out}, servePod(t, test.status, test.runs...), []apply.Progress{{Key: api.Pod.Key("shop", "db")}})
-			heading, lines, _ := strings.Cut(out.String(), "\n")
+			out := printFailing(t, servePod(t, test.status, test.runs...), api.Pod.Key("shop", "db"))
+			heading, lines, _ := strings.Cut(strings.TrimPrefix(out, "crashed   Pod/db\n"), "\n")
 			if lines != test.want || strings.Contains(heading, "exit code 3") != (test.want != "") {
-				t.Errorf("got %q, want the exit code and %q", &out, test.want)
+				t.Errorf("got %q, want the exit code and %q", out, test.want)
 			}
 		})
 	}

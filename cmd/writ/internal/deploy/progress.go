@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -18,6 +19,8 @@ import (
 // progress shows readiness: redrawn in place on a terminal, otherwise one line per change.
 type progress struct {
 	*terminal.Printer
+
+	mu    sync.Mutex // guards the fields below, and the lines that are drawn
 	order []object.Key
 	state map[object.Key]converge.Status
 	drawn int
@@ -45,7 +48,22 @@ func isAlwaysListed(k object.Key) bool {
 	return k.Kind == api.DependencyKind.Kind || slices.ContainsFunc(api.Workloads, func(w api.Kind) bool { return w.Kind == k.Kind && w.Group == k.Group })
 }
 
+// reset begins a new list below the lines that are drawn.
+func (p *progress) reset() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	p.order = nil
+	p.drawn = 0
+	p.warnings = 0
+	clear(p.state)
+	clear(p.printed)
+}
+
 func (p *progress) update(change apply.Progress) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
 	if !change.Event.IsZero() {
 		p.printWarningOnce(change)
 		return
@@ -105,11 +123,22 @@ func (p *progress) printWarningOnce(change apply.Progress) {
 	p.warnings++
 	p.isNew(change.Key, digits.ReplaceAllString(strings.TrimRight(e.Message, ": \n"), "")) // the status may follow the Event
 	text := fmt.Sprintf("%s/%s: %s: %s", e.InvolvedObject.Kind, e.InvolvedObject.Name, e.Reason, e.Message)
+	p.insert(fmt.Sprintf("  %s %s\n", terminal.Paint(p.ErrColor, terminal.Yellow, "!"), terminal.Sanitize(text)))
+}
+
+// printAbove prints lines that stay when the list is redrawn.
+func (p *progress) printAbove(lines string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.insert(lines)
+}
+
+func (p *progress) insert(lines string) {
 	if p.Live && p.drawn > 0 {
 		fmt.Fprintf(p.Err, "\x1b[%dA\r\x1b[J", p.drawn)
 		p.drawn = 0
 	}
-	fmt.Fprintf(p.Err, "  %s %s\n", terminal.Paint(p.ErrColor, terminal.Yellow, "!"), terminal.Sanitize(text))
+	fmt.Fprint(p.Err, lines)
 	if p.Live {
 		p.redraw()
 	}

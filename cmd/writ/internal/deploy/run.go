@@ -149,19 +149,21 @@ func (c *Change) Commit(ctx context.Context, o Options, consent apply.Consent) (
 	}
 
 	c.options, c.shown = o, newProgress(c.ui)
+	c.prepareCrashPrinter(ctx)
 	options := apply.RunOptions{
 		Timeout: max(o.Timeout, time.Nanosecond), NoWait: o.NoWait, Settle: settle, NetworkDelay: networkDelay,
 		Progress: func(p apply.Progress) {
 			if c.shown.update(p); p.Status.Reason == apply.ReasonCanary && p.Status.State == converge.Failed {
-				printCanaryLogs(ctx, c.ui, c.Direct, p.Key)
+				c.printCanaryLogs(ctx, p.Key)
 			}
 		},
 		CommitOptions: apply.CommitOptions{Bundle: c.bundle, Server: c.server, KeepRevisions: o.KeepRevisions, Consent: &consent},
 		Report:        c.reportStage,
 	}
 	options.Hooks = &apply.HookOptions{Timeout: o.Timeout, Progress: func(p apply.Progress) {
+		c.crashes.addObject(p.Key)
 		if c.shown.update(p); p.Status.State == converge.Failed {
-			printFailingContainers(ctx, c.ui, c.Direct, []apply.Progress{p})
+			c.crashes.printFailing(ctx, []apply.Progress{p})
 		}
 	}}
 	if o.RollbackOnFailure {
@@ -169,7 +171,7 @@ func (c *Change) Commit(ctx context.Context, o Options, consent apply.Consent) (
 	}
 	c.run = apply.NewRun(c.Cluster.Client, c.Plan, options)
 
-	err = c.run.ExecuteThrough(ctx, apply.PhaseApply)
+	err = c.printCrashesDuring(ctx, func(ctx context.Context) error { return c.run.ExecuteThrough(ctx, apply.PhaseApply) })
 	isOfStage := errors.As(err, new(*apply.HookError)) || errors.As(err, new(*apply.WaveError)) || errors.As(err, new(*apply.LoginError))
 	c.isBlocked = isOfStage && !isRollback(err) && errors.Is(err, context.DeadlineExceeded)
 
@@ -199,7 +201,7 @@ func (c *Change) IsBlocked() bool { return c.isBlocked }
 
 // Finish waits for readiness, runs the post-apply hooks and prunes. It follows Commit.
 func (c *Change) Finish(ctx context.Context) error {
-	err := c.run.Execute(ctx)
+	err := c.printCrashesDuring(ctx, c.run.Execute)
 	if err == nil && c.announces {
 		c.printSuccess()
 	}
@@ -218,17 +220,17 @@ func isRollback(err error) bool { return errors.As(err, new(*apply.RollbackError
 
 // reportStage prints the end of a stage, of the apply or of its rollback.
 func (c *Change) reportStage(ctx context.Context, r *apply.Run, phase apply.Phase, err error) {
-	c.shown = newProgress(c.ui)
+	c.shown.reset()
 	prints := c.announces && c.options.Output == ""
 	if pending := new(apply.WaitError); errors.As(err, &pending) {
-		printFailingContainers(ctx, c.ui, c.Direct, pending.Pending)
+		c.crashes.printFailing(ctx, pending.Pending)
 	}
 	if hook := new(apply.HookError); errors.As(err, &hook) && errors.Is(hook, context.DeadlineExceeded) {
-		printFailingContainers(ctx, c.ui, c.Direct, []apply.Progress{{Key: hook.Key}})
+		c.crashes.printFailing(ctx, []apply.Progress{{Key: hook.Key}})
 	}
 	if wave := new(apply.WaveError); errors.As(err, &wave) {
 		if pending := new(apply.WaitError); errors.As(wave.Err, &pending) {
-			printFailingContainers(ctx, c.ui, c.Direct, pending.Pending)
+			c.crashes.printFailing(ctx, pending.Pending)
 		}
 	}
 	if err != nil || phase == apply.PhasePrune {

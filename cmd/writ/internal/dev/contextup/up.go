@@ -60,6 +60,7 @@ type session struct {
 	loader    *sideload.Loader // nil if Writ cannot load images into the cluster
 	forwarder *forward.Forwarder
 	page      devloop.Page
+	monitor   devloop.Monitor
 }
 
 // Up runs a copy of a project in the context of f until ctx ends.
@@ -74,6 +75,7 @@ func Up(ctx context.Context, f deploy.Connector, config project.Config, o Option
 
 	s := &session{Loop: devloop.Loop{UI: f.UI, Config: config, Survivor: "application"}, options: o, connector: f}
 	s.Apply = s.applySave
+	s.Idle = func(ctx context.Context) { s.monitor.Follow(ctx, s.UI) }
 	if err := s.inspectCluster(ctx); err != nil {
 		return err
 	}
@@ -214,6 +216,7 @@ func (s *session) buildOptions(isFirst bool) deploy.Options {
 func (s *session) run(ctx context.Context) error {
 	s.forwarder = forward.New(s.copy.Cluster.Direct, func(message string) { s.UI.Step("warning", "%s", message) })
 	defer s.forwarder.Close()
+	s.monitor = devloop.Monitor{Client: s.copy.Cluster.Direct, Namespace: s.copy.Namespace}
 
 	var probe sync.WaitGroup
 	probeCtx, stopProbe := context.WithCancel(ctx)
@@ -250,7 +253,7 @@ func (s *session) run(ctx context.Context) error {
 		return err
 	}
 	s.printUsage()
-	<-ctx.Done()
+	s.Idle(ctx)
 	return nil
 }
 
@@ -306,6 +309,7 @@ func (s *session) deliverAndCommit(ctx context.Context, c *copies.Copy, change *
 		ctx, stop = s.InterruptOnSave(ctx)
 		defer stop()
 	}
+	s.monitor.Change = change
 	_, err := change.Commit(ctx, o, o.Consent())
 	return err
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -25,7 +24,6 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/hello"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/published"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/subset"
-	"github.com/writ-dev/writ/cmd/writ/internal/view/undeclared"
 	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
 	"github.com/writ-dev/writ/render"
@@ -103,6 +101,7 @@ func runProject(ctx context.Context, ui *terminal.Printer, config project.Config
 	}
 	defer func() { err = errors.Join(err, cluster.stop()) }()
 	w.client = cluster.client
+	w.monitor.Client = cluster.client
 	printCluster(ui, cluster.client, o, time.Since(begin))
 	defer runUntilStopped(ctx, "alert printer", time.Second, func(ctx context.Context) { followAlerts(ctx, ui, cluster.client) })()
 	if o.Observe {
@@ -142,7 +141,7 @@ func runProject(ctx context.Context, ui *terminal.Printer, config project.Config
 	if err := printAddresses(ctx, ui, cluster.client, e.Bundle, run); err != nil {
 		return err
 	}
-	followEvents(ctx, ui, cluster.client, map[string]int32{})
+	w.monitor.Follow(ctx, ui)
 	return findFailure(ctx)
 }
 
@@ -256,6 +255,7 @@ func (w *watcher) commitEnvironment(ctx context.Context, p *project.Project, e p
 		ctx, stop = w.InterruptOnSave(ctx)
 		defer stop()
 	}
+	w.monitor.Change = change
 	if _, err := change.Commit(ctx, deploy.Options{Timeout: o.Timeout}, consent); err != nil {
 		return nil, err
 	}
@@ -296,73 +296,4 @@ func printUsage(ui *terminal.Printer, run *runDir) {
 	ui.Step("look", "writ get all%[1]s · writ get refused%[1]s · writ logs -f deployment/NAME%[1]s", flag)
 	ui.Step("kubectl", "export KUBECONFIG=%s", shellword.Quote(run.kubeconfig()))
 	fmt.Fprintf(ui.Err, "\n%s\n\n", terminal.Paint(ui.ErrColor, terminal.Dim, "Ctrl-C stops everything."))
-}
-
-// followEvents prints refused connections and warnings until ctx ends. It repeats an event
-// each time its count doubles; shown has the counts that were printed.
-func followEvents(ctx context.Context, ui *terminal.Printer, c *client.Client, shown map[string]int32) {
-	for ctx.Err() == nil {
-		events, err := c.Watch(ctx, api.EventKind, 0, api.ListOptions{})
-		if err == nil {
-			for e := range events {
-				printEvent(ctx, ui, c, e, shown)
-			}
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(200 * time.Millisecond): // restart the watch
-		}
-	}
-}
-
-func formatAttempts(n int32) string {
-	if n == 1 {
-		return "tried once"
-	}
-	return fmt.Sprintf("tried %d times", n)
-}
-
-func printEvent(ctx context.Context, ui *terminal.Printer, c *client.Client, e api.Event, shown map[string]int32) {
-	if e.Type != api.Added && e.Type != api.Modified {
-		return
-	}
-	event, err := api.Decode[corev1.Event](e.Object)
-	if err != nil || event.Type != corev1.EventTypeWarning || event.Reason == api.ReasonAlertFiring { // see followAlerts
-		return
-	}
-	where, err := undeclared.ReadOrigins(ctx, c, event.Namespace)
-	if err != nil {
-		return
-	}
-	r, refused := undeclared.FromEvent(event, where)
-	refused = refused && event.Reason != api.ReasonClosed
-	id := event.InvolvedObject.Name + event.Reason + event.Message
-	if refused {
-		id = event.Reason + r.Namespace + r.Consumer + r.Target
-	}
-	before, known := shown[id]
-	if known && event.Count < 2*before {
-		return
-	}
-	shown[id] = max(event.Count, 1)
-	if !refused {
-		ui.Step("warning", "%s/%s: %s: %s", strings.ToLower(event.InvolvedObject.Kind), event.InvolvedObject.Name, event.Reason, event.Message)
-		return
-	}
-	if event.Reason == api.ReasonObserved {
-		if !known && strings.Contains(r.Target, ":") { // a lookup precedes the connection
-			ui.Step("observed", "%s → %s  not declared, allowed", r.Consumer, strings.TrimPrefix(r.Target, r.Namespace+"/"))
-		}
-		return
-	}
-	cause := "not declared"
-	if event.Reason == api.ReasonDenied {
-		denials, _ := undeclared.ReadDenials(ctx, c, r.Namespace) // the Event names the Dependency
-		cause, r.Fix = "no consent", cmp.Or(denials.FindFix(r), event.Message)
-	}
-	fmt.Fprintf(ui.Err, "%s %s → %s  %s, %s\n",
-		terminal.Paint(ui.ErrColor, terminal.Red, fmt.Sprintf("%-9s", "refused")), r.Consumer, strings.TrimPrefix(r.Target, r.Namespace+"/"), cause, formatAttempts(r.Attempts))
-	if !known {
-		fmt.Fprintf(ui.Err, "          fix: %s\n", r.Fix)
-	}
 }

@@ -21,6 +21,7 @@ type watcher struct {
 	options Options
 	client  *client.Client
 	page    devloop.Page
+	monitor devloop.Monitor
 
 	// urls are those that have been printed.
 	urls []string
@@ -32,8 +33,7 @@ func newWatcher(out *terminal.Printer, config project.Config, o Options) *watche
 		w.Survivor = "control plane"
 	}
 
-	printedEvents := map[string]int32{}
-	w.Idle = func(ctx context.Context) { followEvents(ctx, out, w.client, printedEvents) }
+	w.Idle = func(ctx context.Context) { w.monitor.Follow(ctx, out) }
 	w.Apply = w.applySave
 	return w
 }
