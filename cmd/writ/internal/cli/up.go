@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/contextup"
+	"github.com/writ-dev/writ/cmd/writ/internal/dev/devloop"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/localcluster"
 )
 
@@ -18,14 +20,19 @@ func (a *app) upCmd() *cobra.Command {
 	var remote contextup.Options
 	var localFlags []string
 	cmd := &cobra.Command{
-		Use:   "up [DIR]",
+		Use:   "up [DIR] [-- COMMAND [ARG...]]",
 		Short: "Run a project in a local cluster, or in a Kubernetes context",
 		Long: `Start a single-node cluster in this process, build the project's images, then render, plan
 and apply DIR. The environment defaults to dev. Once the application is ready, print its
-URLs and report denied connections, with the declarations they need, until Ctrl-C.
+URLs and report crashes and denied connections, with the declarations they need, until Ctrl-C.
 
 With --watch, build, plan and apply again whenever a source file is saved. A save that fails
 prints its error and leaves the application running.
+
+With a COMMAND, run it on this machine once the application is ready, stop, and exit with its
+exit code. It gets KUBECONFIG, WRIT_KUBECONFIG, WRIT_URL_NAME for each published Ingress or
+Service, and WRIT_URL if there is only one URL. The run starts without data and keeps none,
+unless --data is set. If the application does not become ready, the exit code is 1.
 
 Requires Linux, but neither root nor a daemon. Only images persist unless --data is set.
 Where the machine forbids pods, print the fix, run only the control plane, and exit with 1.
@@ -48,19 +55,35 @@ it.`,
   writ up examples/shop --data ~/shop-data
   writ up . --watch
   writ up . --only web
+  writ up -- npm test
   writ up . --context kind-kind --watch
   writ up manifests --observe
   writ up . --env prod`,
 		ValidArgsFunction: completeDirs,
-		Args:              cobra.MaximumNArgs(1),
+		Args: func(cmd *cobra.Command, args []string) error {
+			dirs, _ := splitUpArguments(cmd, args)
+			return cobra.MaximumNArgs(1)(cmd, dirs)
+		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if o.Watch && (o.UntilReady || cmd.Flags().Arg(0) == "-") {
+			dirs, command := splitUpArguments(cmd, args)
+			dir := strings.Join(dirs, "")
+			if o.Watch && (o.UntilReady || dir == "-") {
 				return terminal.UsageError("--watch cannot be used with --until-ready or standard input")
 			}
 			if err := checkUpFlags(cmd, o, a.cluster.Context, localFlags); err != nil {
 				return err
 			}
-			config, err := a.buildConfig(&src, cmd.Flags().Arg(0))
+			if len(command) > 0 {
+				err := rejectFlags(cmd, "--%s cannot be used with a command", "watch", "until-ready")
+				if err == nil {
+					o.Command, err = devloop.FindCommand(a.ui, command)
+				}
+				if err != nil {
+					return err
+				}
+			}
+
+			config, err := a.buildConfig(&src, dir)
 			if err != nil {
 				return err
 			}
@@ -106,6 +129,16 @@ it.`,
 	return cmd
 }
 
+// splitUpArguments separates the directory from the command. A directory alone after "--" is
+// still the project, since no directory can be run.
+func splitUpArguments(cmd *cobra.Command, args []string) (dirs, command []string) {
+	dash := cmd.ArgsLenAtDash()
+	if dash < 0 || (dash == 0 && len(args) == 1 && devloop.IsProjectPath(args[0])) {
+		return args, nil
+	}
+	return args[:dash], args[dash:]
+}
+
 func checkUpFlags(cmd *cobra.Command, o localcluster.Options, context string, localFlags []string) error {
 	if err := checkSelectionFlags(cmd, o.Select); err != nil {
 		return err
@@ -125,6 +158,7 @@ func completeContextOptions(o contextup.Options, common localcluster.Options) co
 	o.Select = common.Select
 	o.Timeout = common.Timeout
 	o.Watch = common.Watch
+	o.Command = common.Command
 	o.UntilReady = common.UntilReady
 	o.DeleteClaims = common.DeleteClaims
 	o.AllowReplace = common.AllowReplace

@@ -6,7 +6,9 @@ package contextup
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -22,6 +24,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/copies"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/devloop"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/forward"
+	"github.com/writ-dev/writ/cmd/writ/internal/dev/published"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/sideload"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/subset"
 	"github.com/writ-dev/writ/cmd/writ/internal/ui"
@@ -44,6 +47,8 @@ type Options struct {
 	AllowReplace               []string
 	// MaxDeletes is as in apply.Consent, but nil sets no limit for the first apply.
 	MaxDeletes *int
+	// Command, if set, runs once the copy is ready, and its end removes the copy.
+	Command *devloop.Command
 	// BusyBox is the image of the policy test and of the placeholder application.
 	BusyBox string
 }
@@ -61,6 +66,8 @@ type session struct {
 	forwarder *forward.Forwarder
 	page      devloop.Page
 	monitor   devloop.Monitor
+	// addresses are the forwarded ports.
+	addresses []published.Address
 }
 
 // Up runs a copy of a project in the context of f until ctx ends.
@@ -105,7 +112,8 @@ func (s *session) end(ctx context.Context, outcome error) error {
 		return outcome
 	}
 
-	if hasFailed := outcome != nil && ctx.Err() == nil; hasFailed {
+	isReported := errors.As(outcome, new(terminal.ExitError))
+	if hasFailed := outcome != nil && ctx.Err() == nil; hasFailed && !isReported {
 		diag.Print(s.UI.Err, outcome) // it describes the copy before its removal
 		outcome = terminal.ExitError(1)
 		if !s.lock.IsNew {
@@ -152,8 +160,12 @@ func (s *session) inspectCluster(ctx context.Context) error {
 }
 
 // nameCopy returns the same name for each run in a directory, so that a run resumes the copy
-// of one that was killed.
-func nameCopy(dir string) string {
+// of one that was killed. A run with a command gets a new name, and so starts without data.
+func (s *session) nameCopy(dir string) string {
+	if s.options.Command != nil {
+		dir += rand.Text()
+	}
+
 	machine, _ := os.Hostname() // the user and the directory remain
 	return fmt.Sprintf("up-%.3x", sha256.Sum256([]byte(host.UserName()+"\x00"+machine+"\x00"+dir)))
 }
@@ -166,7 +178,7 @@ func (s *session) loadCopy(ctx context.Context, p *project.Project) (*copies.Cop
 	s.unpinEnvironment(p)
 
 	c, err := copies.Load(ctx, s.connector, p, copies.Request{
-		Name: nameCopy(p.Dir), Select: s.options.Select, Lifetime: lifetime, CreateShared: s.options.CreateShared, Unpublished: true,
+		Name: s.nameCopy(p.Dir), Select: s.options.Select, Lifetime: lifetime, CreateShared: s.options.CreateShared, Unpublished: true,
 	})
 	if err != nil {
 		return nil, err
@@ -205,6 +217,7 @@ func (s *session) buildOptions(isFirst bool) deploy.Options {
 	o := deploy.Options{
 		Options: apply.Options{ForceFields: []string{"all"}, AllowReplace: s.options.AllowReplace},
 		Timeout: s.options.Timeout, MaxDeletes: s.options.MaxDeletes, DeleteClaims: s.options.DeleteClaims, Yes: true, AllowCutOffs: true,
+		FailsOnCrashLoop: s.options.Command != nil,
 	}
 	if isFirst && o.MaxDeletes == nil {
 		o.MaxDeletes = new(-1)
@@ -237,6 +250,14 @@ func (s *session) run(ctx context.Context) error {
 		return ctx.Err()
 	}
 
+	if s.options.Command != nil {
+		if err := finish(ctx); err != nil {
+			return err
+		}
+		probe.Wait() // its result would interrupt the command's output
+		return s.runCommand(ctx)
+	}
+
 	c := s.copy.Cluster // the page comes before the wait, which it can explain
 	stopPage, err := s.page.Start(ctx, s.UI, ui.Options{Client: c.Client, Direct: c.Direct, Namespace: s.copy.Namespace, Home: s.copy.Namespace, Kubernetes: c.IsKubernetes()})
 	if err != nil {
@@ -255,6 +276,16 @@ func (s *session) run(ctx context.Context) error {
 	s.printUsage()
 	s.Idle(ctx)
 	return nil
+}
+
+func (s *session) runCommand(ctx context.Context) error {
+	kubeconfig, err := client.OpenKubeconfig(s.connector.Kubeconfig)
+	if err != nil {
+		return err
+	}
+	return s.options.Command.Run(ctx, devloop.Target{
+		Kubeconfig: kubeconfig.String(), Context: s.connector.Context, Namespace: s.copy.Namespace, Addresses: s.addresses, Monitor: &s.monitor,
+	})
 }
 
 func (s *session) applySave(ctx context.Context, p *project.Project) (devloop.Finish, error) {
@@ -323,6 +354,7 @@ func (s *session) forwardPorts(ctx context.Context, c *copies.Copy) error {
 	// The front page gets the local port that several backends would prefer.
 	slices.SortStableFunc(ports, func(a, b forward.Port) int { return len(a.Path) - len(b.Path) })
 	opened, err := s.forwarder.Update(ctx, ports)
+	s.addresses = s.forwarder.ListAddresses(ports)
 	for _, line := range opened {
 		s.UI.Step("open", "%s", line)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/writ-dev/writ/cluster/server"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/cmd/writ/internal/dev/devloop"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/subset"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/undeclared"
 	"github.com/writ-dev/writ/nodeagent"
@@ -68,6 +69,8 @@ type Options struct {
 	NotifyHosts []string
 	// Select narrows the environment.
 	Select subset.Options
+	// Command, if set, runs once the project is ready, and its end stops the cluster.
+	Command *devloop.Command
 	// Watch applies the project again after each save.
 	Watch bool
 	// MaxDeletes is as in apply.Consent, but nil sets no limit for the first apply.

@@ -22,7 +22,6 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/devloop"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/hello"
-	"github.com/writ-dev/writ/cmd/writ/internal/dev/published"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/subset"
 	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
@@ -35,13 +34,17 @@ import (
 // only the control plane, and ends with an error.
 func Up(ctx context.Context, ui *terminal.Printer, config project.Config, o Options) error {
 	o.builds = host.InheritBuildDelegate()
+	if o.Command != nil {
+		delegateCommand(o.Command)
+	}
+
 	o.restriction = sandbox.FindRestriction()
 	switch {
 	case o.restriction == nil:
 		if !sandbox.Privileged() {
-			return rerunWithBuildWorker()
+			return rerunWithBuildWorker(o.Command)
 		}
-	case o.UntilReady:
+	case o.UntilReady, o.Command != nil:
 		return newUpError("no pod can run", o.restriction)
 	default:
 		printRestriction(ui, o.restriction)
@@ -58,14 +61,21 @@ func Up(ctx context.Context, ui *terminal.Printer, config project.Config, o Opti
 }
 
 // rerunWithBuildWorker reruns the command in a user namespace. The worker stays outside,
-// where it runs the builders as the user.
-func rerunWithBuildWorker() error {
+// where it runs the builders as the user. So does the user's command, which may be nil.
+func rerunWithBuildWorker(command *devloop.Command) error {
 	stop, err := host.StartBuildWorker()
 	if err != nil {
 		return err
 	}
 	defer stop()
 
+	if command != nil {
+		stop, err := serveCommand(command)
+		if err != nil {
+			return err
+		}
+		defer stop()
+	}
 	return rerunInNamespace()
 }
 
@@ -113,7 +123,7 @@ func runProject(ctx context.Context, ui *terminal.Printer, config project.Config
 		return cmp.Or(findFailure(ctx), err)
 	}
 
-	if !o.UntilReady { // before the wait, which the page can explain
+	if !o.UntilReady && o.Command == nil { // before the wait, which the page can explain
 		w.page.SetProject(p, e)
 		stop, err := w.startPage(ctx)
 		if err != nil {
@@ -138,9 +148,17 @@ func runProject(ctx context.Context, ui *terminal.Printer, config project.Config
 	if o.UntilReady {
 		return nil
 	}
-	if err := printAddresses(ctx, ui, cluster.client, e.Bundle, run); err != nil {
+	fmt.Fprintln(ui.Err)
+	addresses, err := w.printAddresses(ctx, e.Bundle)
+	if err != nil {
 		return err
 	}
+	if o.Command != nil {
+		err := o.Command.Run(ctx, devloop.Target{Kubeconfig: run.kubeconfig(), Namespace: run.namespace, Addresses: addresses, Monitor: &w.monitor})
+		return cmp.Or(findFailure(ctx), err)
+	}
+
+	printUsage(ui, run)
 	w.monitor.Follow(ctx, ui)
 	return findFailure(ctx)
 }
@@ -151,7 +169,7 @@ func printCluster(ui *terminal.Printer, c *client.Client, o Options, startup tim
 	} else {
 		ui.Step("cluster", "%s  without a node", c.URL())
 	}
-	if o.Data == "" {
+	if o.Data == "" && o.Command == nil {
 		ui.Step("data", "cluster state and volume data will not survive this run; use --data DIR to keep them")
 	}
 	if remedy := sandbox.UserRemedy(); remedy != "" && o.restriction == nil {
@@ -256,7 +274,7 @@ func (w *watcher) commitEnvironment(ctx context.Context, p *project.Project, e p
 		defer stop()
 	}
 	w.monitor.Change = change
-	if _, err := change.Commit(ctx, deploy.Options{Timeout: o.Timeout}, consent); err != nil {
+	if _, err := change.Commit(ctx, deploy.Options{Timeout: o.Timeout, FailsOnCrashLoop: o.Command != nil}, consent); err != nil {
 		return nil, err
 	}
 	ui.Step("applied", "revision %d, one transaction", change.Revision())
@@ -272,19 +290,6 @@ func suggestAtExit(ctx context.Context, ui *terminal.Printer, c *client.Client) 
 	if err := PrintSuggestions(ctx, ui, c, "", ""); err != nil {
 		ui.Step("warning", "read the recorded connections: %v", err)
 	}
-}
-
-func printAddresses(ctx context.Context, ui *terminal.Printer, c *client.Client, b *render.Bundle, run *runDir) error {
-	urls, err := published.List(ctx, c, b.Documents)
-	if err != nil {
-		return err
-	}
-	fmt.Fprintln(ui.Err)
-	for _, u := range urls {
-		ui.Step("open", "%s", u)
-	}
-	printUsage(ui, run)
-	return nil
 }
 
 func printUsage(ui *terminal.Printer, run *runDir) {

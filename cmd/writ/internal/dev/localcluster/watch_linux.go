@@ -2,7 +2,6 @@ package localcluster
 
 import (
 	"context"
-	"slices"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/client"
@@ -22,9 +21,6 @@ type watcher struct {
 	client  *client.Client
 	page    devloop.Page
 	monitor devloop.Monitor
-
-	// urls are those that have been printed.
-	urls []string
 }
 
 func newWatcher(out *terminal.Printer, config project.Config, o Options) *watcher {
@@ -56,14 +52,17 @@ func (w *watcher) reportReadiness(ctx context.Context, change *deploy.Change, b 
 	}
 
 	w.UI.Step("ready", "all objects are ready")
-	urls, err := published.List(ctx, w.client, b.Documents)
-	for _, u := range urls {
-		if !slices.Contains(w.urls, u) {
-			w.urls = append(w.urls, u)
-			w.UI.Step("open", "%s", u)
-		}
-	}
+	_, err := w.printAddresses(ctx, b)
 	return err
+}
+
+// printAddresses prints the addresses that are new, and returns all.
+func (w *watcher) printAddresses(ctx context.Context, b *render.Bundle) ([]published.Address, error) {
+	addresses, err := published.List(ctx, w.client, b.Documents)
+	for _, a := range addresses {
+		w.UI.StepOnce("open", a.String())
+	}
+	return addresses, err
 }
 
 // applySave builds, renders, plans and commits. Nobody confirms the plan, so a

@@ -21,33 +21,52 @@ import (
 // addressTimeout bounds the wait for the node to report all addresses.
 const addressTimeout = 10 * time.Second
 
-// List returns one line for each published address of some documents: the URL,
-// and in parentheses what it leads to.
-func List(ctx context.Context, c api.Client, documents []render.Document) ([]string, error) {
-	var all []string
+// Address is a place where this machine reaches the application.
+type Address struct {
+	// URL has no scheme if the protocol is unknown. It is empty if the object has no address.
+	URL string
+	// Note says what the URL leads to, or why there is none.
+	Note string
+	// Name is the name of the Ingress or Service.
+	Name string
+	// Service is the Service that answers, if it is known.
+	Service object.Key
+}
+
+// String returns the URL, and in parentheses what it leads to.
+func (a Address) String() string {
+	if a.URL == "" {
+		return a.Note
+	}
+	return fmt.Sprintf("%s  (%s)", a.URL, a.Note)
+}
+
+// List returns the published addresses of some documents.
+func List(ctx context.Context, c api.Client, documents []render.Document) ([]Address, error) {
+	var all []Address
 	deadline := time.Now().Add(addressTimeout)
 	for _, d := range documents {
 		o := d.Object
 		if !api.Service.Is(o) && !api.Ingress.Is(o) {
 			continue
 		}
-		lines, pending, err := describeLive(ctx, c, o.Key())
+		addresses, pending, err := describeLive(ctx, c, o.Key())
 		for err == nil && pending && time.Now().Before(deadline) {
 			time.Sleep(20 * time.Millisecond)
-			lines, pending, err = describeLive(ctx, c, o.Key())
+			addresses, pending, err = describeLive(ctx, c, o.Key())
 		}
 		if err != nil {
 			return nil, err
 		}
 		if pending {
-			lines = append(lines, fmt.Sprintf("%s %s has no address; see 'writ get events -n %s'", o.Kind(), o.Name(), o.Namespace()))
+			addresses = append(addresses, Address{Note: fmt.Sprintf("%s %s has no address; see 'writ get events -n %s'", o.Kind(), o.Name(), o.Namespace())})
 		}
-		all = append(all, lines...)
+		all = append(all, addresses...)
 	}
 	return all, nil
 }
 
-func describeLive(ctx context.Context, c api.Client, key object.Key) (lines []string, pending bool, err error) {
+func describeLive(ctx context.Context, c api.Client, key object.Key) (addresses []Address, pending bool, err error) {
 	live, err := c.Get(ctx, key)
 	if err != nil {
 		return nil, false, err
@@ -66,8 +85,8 @@ func describeLive(ctx context.Context, c api.Client, key object.Key) (lines []st
 	return describeService(s), s.Spec.Type == corev1.ServiceTypeLoadBalancer && len(s.Status.LoadBalancer.Ingress) == 0, nil
 }
 
-func describeService(s *corev1.Service) []string {
-	var lines []string
+func describeService(s *corev1.Service) []Address {
+	var addresses []Address
 	for i, p := range s.Spec.Ports {
 		host, port, note := "127.0.0.1", p.NodePort, s.Name
 		if lb := s.Status.LoadBalancer.Ingress; len(lb) > 0 && i < len(lb[0].Ports) {
@@ -76,10 +95,10 @@ func describeService(s *corev1.Service) []string {
 			}
 		}
 		if port != 0 {
-			lines = append(lines, fmt.Sprintf("%s%s:%d  (%s)", GuessScheme(p), host, port, note))
+			addresses = append(addresses, Address{URL: fmt.Sprintf("%s%s:%d", GuessScheme(p), host, port), Note: note, Name: s.Name, Service: api.Service.Key(s.Namespace, s.Name)})
 		}
 	}
-	return lines
+	return addresses
 }
 
 // GuessScheme returns the likely URL prefix of a port, such as "http://", or "" if
@@ -97,12 +116,12 @@ func GuessScheme(p corev1.ServicePort) string {
 }
 
 // describeIngress relies on the status listing the HTTP port, then the HTTPS port.
-func describeIngress(in *networkingv1.Ingress) []string {
+func describeIngress(in *networkingv1.Ingress) []Address {
 	rules := in.Spec.Rules
 	if len(rules) == 0 {
 		rules = []networkingv1.IngressRule{{}} // only a default backend
 	}
-	var lines []string
+	var addresses []Address
 	for _, address := range in.Status.LoadBalancer.Ingress {
 		for i, port := range address.Ports {
 			scheme := "http"
@@ -115,14 +134,22 @@ func describeIngress(in *networkingv1.Ingress) []string {
 					note += fmt.Sprintf("; map the host to %s in /etc/hosts or with curl --resolve", address.IP)
 				}
 				paths := []networkingv1.HTTPIngressPath{{}}
+				if in.Spec.DefaultBackend != nil {
+					paths[0].Backend = *in.Spec.DefaultBackend
+				}
 				if rule.HTTP != nil {
 					paths = rule.HTTP.Paths
 				}
 				for _, p := range paths {
-					lines = append(lines, fmt.Sprintf("%s://%s:%d%s  (%s)", scheme, cmp.Or(rule.Host, address.IP), port.Port, cmp.Or(p.Path, "/"), note))
+					a := Address{Note: note, Name: in.Name}
+					a.URL = fmt.Sprintf("%s://%s:%d%s", scheme, cmp.Or(rule.Host, address.IP), port.Port, cmp.Or(p.Path, "/"))
+					if p.Backend.Service != nil {
+						a.Service = api.Service.Key(in.Namespace, p.Backend.Service.Name)
+					}
+					addresses = append(addresses, a)
 				}
 			}
 		}
 	}
-	return slices.Compact(lines)
+	return slices.Compact(addresses)
 }

@@ -1,0 +1,26 @@
+package forward
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cmd/writ/internal/dev/published"
+)
+
+// ListAddresses returns the local addresses of the given ports, as far as they are forwarded.
+func (f *Forwarder) ListAddresses(ports []Port) (addresses []published.Address) {
+	for _, port := range ports {
+		p := f.proxies[port.key()]
+		if p == nil {
+			continue
+		}
+
+		url, _, _ := strings.Cut(formatAddress(port, p.listener.Addr().String()), "  ")
+		addresses = append(addresses, published.Address{
+			URL: url, Note: cmp.Or(port.Via, port.key().String()), Name: cmp.Or(strings.TrimPrefix(port.Via, "Ingress "), port.Service),
+			Service: api.Service.Key(port.Namespace, port.Service),
+		})
+	}
+	return addresses
+}
