@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,9 +16,14 @@ func (a *app) logsCmd() *cobra.Command {
 		tail  int64
 	)
 	cmd := &cobra.Command{
-		Use:   "logs POD | KIND/NAME",
-		Short: "Print the logs of a pod, or of all pods of a workload",
-		Long: `Print the current logs of existing pods.
+		Use:   "logs [NAME | KIND/NAME]",
+		Short: "Print the logs of a project, a workload or a pod",
+		Long: `Print the current logs of existing pods. NAME is that of a pod or a workload. Without it, print
+the logs of all workloads of the project, including its provisioned instances, or outside a
+project those of the namespace.
+
+--follow continues across restarts and rollouts. For a Job, a Service or a pod, it ends when
+the containers exit.
 
 With --since, --grep or --with-dependencies, or if there are no pods, search the logs that
 the nodes keep for 7 days: those of deleted pods and earlier runs too, merged by time. An
@@ -26,12 +32,13 @@ incomplete result is reported on stderr, and the exit code is 1. On Kubernetes, 
 
 --follow and --previous apply --tail before --grep. A regular expression is much faster if
 it has a case-sensitive literal part. Control characters are filtered only on a terminal.`,
-		Example: `  writ logs web-5d9f7-x2x4k
-  writ logs -f deployment/web -e prod
+		Example: `  writ logs -f
+  writ logs -f web -e prod
+  writ logs web-5d9f7-x2x4k
   writ logs deployment/web --since 2d --grep timeout
   writ logs deployment/web --since 1h --with-dependencies -E --grep 'status=5\d\d'`,
 		ValidArgsFunction: a.completePods,
-		Args:              cobra.ExactArgs(1),
+		Args:              cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if tail >= 0 {
 				o.TailLines = &tail
@@ -39,19 +46,23 @@ it has a case-sensitive literal part. Control characters are filtered only on a 
 			if since > 0 {
 				o.Since = time.Now().Add(-since)
 			}
-			c, _, err := a.cluster.ConnectToObjects(cmd.Context(), &o.Namespace)
+			isNamed := o.Namespace != ""
+			c, home, err := a.cluster.ConnectToObjects(cmd.Context(), &o.Namespace)
 			if err != nil {
 				return err
 			}
 			defer c.Close()
-			o.Target = args[0]
+			o.Target = cmd.Flags().Arg(0)
+			o.FindProject = func(ctx context.Context) (inspect.Scope, error) {
+				return a.cluster.FindProjectScope(ctx, c, o.Namespace, home, isNamed)
+			}
 			return inspect.PrintLogs(cmd.Context(), a.ui, c.Direct, o)
 		},
 	}
 	a.namespaceFlag(cmd, &o.Namespace)
 	a.targetFlag(cmd)
 	f := cmd.Flags()
-	f.BoolVarP(&o.Follow, "follow", "f", false, "stream logs until the containers exit")
+	f.BoolVarP(&o.Follow, "follow", "f", false, "keep printing new lines")
 	f.BoolVarP(&o.Previous, "previous", "p", false, "print the logs of the previous container instance")
 	f.BoolVar(&o.Timestamps, "timestamps", false, "prefix each line with a timestamp")
 	f.StringVarP(&o.Container, "container", "c", "", "container name (default: all containers)")

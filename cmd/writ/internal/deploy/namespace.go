@@ -7,7 +7,6 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -54,19 +53,11 @@ func (f Connector) noteOtherNamespaces(home, reason string, used []string) {
 }
 
 func (c *Cluster) listReleaseNamespaces(ctx context.Context, home, name string) (namespaces []string, _ error) {
-	stored, err := c.Get(ctx, api.ReleaseKind.Key(home, name))
-	if err != nil {
-		return nil, err
+	keys, err := c.listInventory(ctx, ReleaseName{home, name})
+	for _, k := range keys {
+		namespaces = addNamespace(namespaces, k.Namespace)
 	}
-	release, err := api.Decode[api.Release](stored)
-	if err != nil {
-		return nil, err
-	}
-
-	for _, entry := range release.Spec.Inventory {
-		namespaces = addNamespace(namespaces, entry.Namespace)
-	}
-	return namespaces, nil
+	return namespaces, err
 }
 
 func listUnitNamespaces(units []render.Unit) (namespaces []string) {

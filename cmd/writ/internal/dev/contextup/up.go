@@ -371,7 +371,10 @@ func (s *session) formatRemoval() string {
 }
 
 func (s *session) printUsage() {
-	s.UI.Step("look", "writ get all -n %s%s", s.copy.Namespace, s.formatClusterFlags())
+	flags := "-n " + s.copy.Namespace + s.formatClusterFlags()
+	s.UI.Step("look", "writ get all %s", flags)
+	s.UI.Step("look", "writ logs -f %s", flags)
+	s.UI.Step("look", "writ exec %s WORKLOAD -- COMMAND", flags)
 	fmt.Fprintf(s.UI.Err, "\n%s\n\n", terminal.Paint(s.UI.ErrColor, terminal.Dim, "Ctrl-C removes the copy and its data."))
 }
 

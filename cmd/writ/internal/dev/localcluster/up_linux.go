@@ -298,7 +298,7 @@ func printUsage(ui *terminal.Printer, run *runDir) {
 		flag = " -n " + run.namespace
 	}
 
-	ui.Step("look", "writ get all%[1]s · writ get refused%[1]s · writ logs -f deployment/NAME%[1]s", flag)
+	ui.Step("look", "writ logs -f%[1]s · writ exec%[1]s WORKLOAD -- COMMAND · writ get all%[1]s · writ get refused%[1]s", flag)
 	ui.Step("kubectl", "export KUBECONFIG=%s", shellword.Quote(run.kubeconfig()))
 	fmt.Fprintf(ui.Err, "\n%s\n\n", terminal.Paint(ui.ErrColor, terminal.Dim, "Ctrl-C stops everything."))
 }

@@ -3,12 +3,14 @@ package inspect
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -28,10 +30,12 @@ import (
 // LogRequest is the command line of writ logs.
 type LogRequest struct {
 	client.LogOptions
-	// Target is POD or KIND/NAME.
+	// Target is a bare name or KIND/NAME. It is empty for the project.
 	Namespace, Target        string
 	Grep                     string
 	Regexp, WithDependencies bool
+	// FindProject returns what an empty Target stands for.
+	FindProject func(context.Context) (Scope, error)
 }
 
 // ParseAge reads a duration that may have days and weeks, such as 1d12h.
@@ -52,11 +56,7 @@ func ParseAge(text string) (time.Duration, error) {
 // PrintLogs streams the current logs of existing pods. It searches instead, which
 // includes deleted pods, if r has a filter or its target has no pods.
 func PrintLogs(ctx context.Context, ui *terminal.Printer, c *client.Client, r LogRequest) error {
-	kind, name, err := parseLogTarget(r.Target)
-	if err != nil {
-		return err
-	}
-	q := api.LogQuery{Namespace: r.Namespace, Kind: kind.Kind, Name: name, Container: r.Container, Since: r.Since, Grep: r.Grep, Regexp: r.Regexp, PerContainer: true}
+	q := api.LogQuery{Container: r.Container, Since: r.Since, Grep: r.Grep, Regexp: r.Regexp, PerContainer: true}
 	pattern, err := q.CompilePattern()
 	if err != nil {
 		return terminal.Usagef("--grep: %v", err)
@@ -71,10 +71,49 @@ func PrintLogs(ctx context.Context, ui *terminal.Printer, c *client.Client, r Lo
 	if f, ok := ui.Out.(*os.File); ok {
 		p.sanitize = term.IsTerminal(int(f.Fd()))
 	}
+	if r.Target == "" {
+		return p.printProject(ctx, q)
+	}
+
+	unknown, err := resolveName(ctx, c, &p.request)
+	if err != nil {
+		return err
+	}
+	err = p.printTarget(ctx, q)
+	if errors.Is(err, errNoLogs) || apierrors.IsNotFound(err) {
+		return cmp.Or(unknown, err)
+	}
+	return err
+}
+
+// endlessKinds are the workloads that get new pods, so that following them has no end.
+var endlessKinds = []string{api.Deployment.Kind, api.StatefulSet.Kind, api.DaemonSet.Kind, api.CronJob.Kind, api.ReplicaSet.Kind, api.ReplicationController.Kind}
+
+var errNoLogs = errors.New("no pod of it has written a line in the last 7 days")
+
+func (p *logPrinter) isFollowing() bool { return p.request.Follow && !p.request.Previous }
+
+func (p *logPrinter) canSearch() bool {
+	r := p.request
+	return !r.Follow && !r.Previous && (r.TailLines == nil || *r.TailLines > 0)
+}
+
+func (p *logPrinter) printTarget(ctx context.Context, q api.LogQuery) error {
+	r, c := p.request, p.client
+	kind, name, err := parseLogTarget(r.Target)
+	if err != nil {
+		return err
+	}
+
+	q.Namespace, q.Kind, q.Name = r.Namespace, kind.Kind, name
 	if r.WithDependencies {
 		p.dependencies, p.notes = listDependencyQueries(ctx, c, q)
 	}
-	canSearch := graph.IsWorkload(q.Kind) && !r.Follow && !r.Previous && (r.TailLines == nil || q.Tail > 0)
+	if p.isFollowing() && slices.Contains(endlessKinds, kind.Kind) {
+		return p.followWorkload(ctx, kind.Key(r.Namespace, name), q)
+	}
+
+	canSearch := graph.IsWorkload(q.Kind) && p.canSearch()
 	if canSearch && (r.Grep != "" || !r.Since.IsZero() || r.WithDependencies) {
 		return p.search(ctx, q)
 	}
@@ -100,6 +139,8 @@ type logPrinter struct {
 	hasNoPods bool
 	// sanitize is set for a terminal, and prefix if there are several containers.
 	sanitize, prefix bool
+	// mu guards the output while several logs are read.
+	mu sync.Mutex
 }
 
 func (p *logPrinter) search(ctx context.Context, q api.LogQuery) error {
@@ -122,14 +163,7 @@ func (p *logPrinter) search(ctx context.Context, q api.LogQuery) error {
 	found.Merge(api.LogResult{Notes: p.notes})
 	result = found.Result()
 	p.prefix = result.Containers > 1 || len(p.dependencies) > 0
-	out := bufio.NewWriter(p.ui.Out)
-	for _, line := range result.Lines {
-		if p.request.Timestamps {
-			line.Text = append([]byte(line.Time.UTC().Format("2006-01-02T15:04:05.000000000Z ")), line.Text...)
-		}
-		_ = p.writeLine(out, line.LogSource, line.Text) // Flush returns it
-	}
-	if err := errors.Join(out.Flush(), p.printNotes(result.Notes)); err != nil || result.Containers > 0 {
+	if err := p.printResult(result); err != nil || result.Containers > 0 {
 		return err
 	}
 	if q.Container != "" {
@@ -139,7 +173,18 @@ func (p *logPrinter) search(ctx context.Context, q api.LogQuery) error {
 	if all, err := SearchLogs(ctx, p.client, q); err == nil && len(all.Lines) > 0 {
 		return fmt.Errorf("only init containers of %s have logs; add -c %s", q.Target(), terminal.Sanitize(all.Lines[len(all.Lines)-1].Container))
 	}
-	return fmt.Errorf("logs of %s not found in namespace %s: no pod of it has written a line in the last 7 days; check the name and -n", q.Target(), q.Namespace)
+	return fmt.Errorf("logs of %s not found in namespace %s: %w; check the name and -n", q.Target(), q.Namespace, errNoLogs)
+}
+
+func (p *logPrinter) printResult(result api.LogResult) error {
+	out := bufio.NewWriter(p.ui.Out)
+	for _, line := range result.Lines {
+		if p.request.Timestamps {
+			line.Text = append([]byte(line.Time.UTC().Format("2006-01-02T15:04:05.000000000Z ")), line.Text...)
+		}
+		_ = p.writeLine(out, line.LogSource, line.Text) // Flush returns it
+	}
+	return errors.Join(out.Flush(), p.printNotes(result.Notes))
 }
 
 // printNotes returns an error if lines may be missing.
@@ -164,35 +209,19 @@ func (p *logPrinter) stream(ctx context.Context, sources []api.LogSource) error 
 		}
 	}
 	incomplete := p.printNotes(p.notes)
-	p.prefix = len(sources) > 1
-	var mu sync.Mutex // guards the output and incomplete
+	p.prefix = p.prefix || len(sources) > 1
 	g, ctx := errgroup.WithContext(ctx)
 	for i, source := range sources {
 		g.Go(func() error {
 			var warnings []string
 			err := readLogLines(ctx, p.client.CollectWarnings(&warnings), source, p.request.LogOptions, func(line []byte) error {
-				mu.Lock()
-				defer mu.Unlock()
-
-				for _, warning := range warnings {
-					p.ui.Warnf("%s/%s: %s", source.Pod, source.Container, terminal.Sanitize(warning))
-				}
-				warnings = nil
-
-				text := line
-				if p.request.Timestamps {
-					_, text, _ = bytes.Cut(line, []byte{' '})
-				}
-				if !p.pattern.Match(text) {
-					return nil
-				}
-				return p.writeLine(p.ui.Out, source, line)
+				return p.printLine(source, line, &warnings)
 			})
 			if err == nil || i < own || ctx.Err() != nil {
 				return err
 			}
-			mu.Lock()
-			defer mu.Unlock()
+			p.mu.Lock()
+			defer p.mu.Unlock()
 			incomplete = p.printNotes([]api.LogNote{noteUnreadDependency(api.LogQuery{Namespace: source.Namespace, Kind: api.Pod.Kind, Name: source.Pod}, err)})
 			return nil
 		})
@@ -201,6 +230,26 @@ func (p *logPrinter) stream(ctx context.Context, sources []api.LogSource) error 
 		return err
 	}
 	return incomplete
+}
+
+// printLine prints and clears the server's warnings, and then prints a line if it matches.
+func (p *logPrinter) printLine(source api.LogSource, line []byte, warnings *[]string) error {
+	for _, warning := range *warnings {
+		p.warn("%s/%s: %s", source.Pod, source.Container, warning)
+	}
+	*warnings = nil
+
+	text := line
+	if p.request.Timestamps {
+		_, text, _ = bytes.Cut(line, []byte{' '})
+	}
+	if !p.pattern.Match(text) {
+		return nil
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.writeLine(p.ui.Out, source, line)
 }
 
 var colorCodes = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile("\x1b\\[[0-9;]*m") })

@@ -1,0 +1,101 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
+	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/project"
+)
+
+// FindProjectScope returns the workloads of the enclosing project's release. Outside a project,
+// or without a release, it returns the namespace. namespace and home are the results of
+// ConnectToObjects, and isNamed says that the user has chosen the namespace.
+func (f Connector) FindProjectScope(ctx context.Context, c *Cluster, namespace, home string, isNamed bool) (inspect.Scope, error) {
+	scope := inspect.Scope{Namespaces: []string{namespace}}
+	if _, isInProject := project.FindEnclosing(f.Dir); !isInProject {
+		return scope, nil
+	}
+
+	// A context's own namespace, such as a copy's, is a choice too.
+	isFixed := isNamed || len(f.Environments) > 0 || home != metav1.NamespaceDefault
+	candidates, err := f.listReleases(ctx, home, isFixed)
+	if err == nil {
+		err = c.DetectTarget(ctx)
+	}
+	if err != nil {
+		return scope, err
+	}
+
+	var found []ReleaseName
+	for _, release := range candidates {
+		used, err := c.listReleaseNamespaces(ctx, release.Namespace, release.Name)
+		switch {
+		case apierrors.IsNotFound(err) || apierrors.IsForbidden(err):
+			continue
+		case err != nil:
+			return scope, fmt.Errorf("read release %s: %w", release.Name, err)
+		case !isNamed:
+			scope.Namespaces = append([]string{release.Namespace}, slices.DeleteFunc(used, func(name string) bool { return name == release.Namespace })...)
+		}
+		found = append(found, release)
+	}
+
+	switch len(found) {
+	case 0:
+		f.UI.Step("note", "no release of this project can be read, so all of namespace %s is used", namespace)
+		return scope, nil
+	case 1:
+		scope.ListObjects = func(ctx context.Context) ([]object.Key, error) { return c.listInventory(ctx, found[0]) }
+		return scope, nil
+	}
+	return inspect.Scope{}, fmt.Errorf("the cluster has the releases %s and %s of this project; choose one with --env", found[0].Name, found[1].Name)
+}
+
+// listReleases returns the releases that the project, or its selected environment, may have.
+func (f Connector) listReleases(ctx context.Context, home string, isFixed bool) (releases []ReleaseName, _ error) {
+	p, selected, err := f.OpenEnvironment()
+	if err != nil {
+		return nil, err
+	}
+
+	environments := []render.Environment{selected}
+	if len(f.Environments) == 0 {
+		if err := p.DiscoverEnvironments(ctx); err != nil {
+			return nil, err
+		}
+		environments = append(environments, p.File.Environments...)
+	}
+
+	for _, e := range environments {
+		name, namespace := p.Release(e)
+		if isFixed {
+			namespace = home
+		}
+		releases = append(releases, ReleaseName{namespace, name})
+	}
+	return releases, nil
+}
+
+func (c *Cluster) listInventory(ctx context.Context, name ReleaseName) (keys []object.Key, _ error) {
+	stored, err := c.Get(ctx, api.ReleaseKind.Key(name.Namespace, name.Name))
+	if err != nil {
+		return nil, err
+	}
+	release, err := api.Decode[api.Release](stored)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, entry := range release.Spec.Inventory {
+		keys = append(keys, object.Key{Group: entry.Group, Kind: entry.Kind, Namespace: entry.Namespace, Name: entry.Name})
+	}
+	return keys, nil
+}
