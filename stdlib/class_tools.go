@@ -10,10 +10,11 @@ import (
 
 // tools is a ServiceClass's spec.tools.
 type tools struct {
-	Format string   `json:"format"`
+	Format string   `json:"format,omitempty"`
 	Check  []string `json:"check"`
-	Dump   []string `json:"dump"`
-	Load   []string `json:"load"`
+	Client []string `json:"client"`
+	Dump   []string `json:"dump,omitempty"`
+	Load   []string `json:"load,omitempty"`
 	Unpack []string `json:"unpack,omitempty"`
 }
 
@@ -37,7 +38,13 @@ func readTools(classDir, format string) (*tools, error) {
 	}
 	buildClient := func(name string) []string { return buildCommand("classes/login.sh", dir+"connect.sh", dir+name) }
 
-	t := &tools{Format: format, Check: buildClient("check.sh"), Dump: buildClient("dump.sh"), Load: buildClient("load.sh")}
+	// The last word becomes $0, so that the user's command is "$@".
+	t := &tools{Check: buildClient("check.sh"), Client: append(buildClient("client.sh"), "sh")}
+	if hasClassFile(dir + "dump.sh") {
+		t.Format = format
+		t.Dump = buildClient("dump.sh")
+		t.Load = buildClient("load.sh")
+	}
 	if hasClassFile(dir + "unpack.sh") {
 		t.Unpack = buildCommand(dir + "unpack.sh")
 	}

@@ -1,6 +1,7 @@
-// Package guest runs a temporary Job as a consumer of an instance, on either target, without
-// changing a release. The Job owns the objects that it needs. Its deadline is a lease that
-// the client renews, so the cluster removes everything after a client is killed.
+// Package guest runs a temporary Job on either target, without changing a release: as a
+// consumer of an instance, or as a one-off task of a workload. The Job owns the objects that it
+// needs. Its deadline is a lease that the client renews, so the cluster removes everything
+// after a client is killed.
 //
 // This package is a building block of Writ. docs/architecture.md lists those for users.
 package guest
@@ -48,8 +49,9 @@ type Options struct {
 	Pod        corev1.PodSpec
 }
 
-// Guest is a Job with access to an instance.
+// Guest is a Job with access to an instance, or with the access of a workload.
 type Guest struct {
+	// options has no Dependency for a task.
 	options Options
 	client  *client.Client
 
@@ -59,6 +61,8 @@ type Guest struct {
 	binding object.Object
 	// login is nil unless a provider on Kubernetes issues the password.
 	login *login
+	// mayEnd says that the container runs the user's command, and so can end before it is seen to run.
+	mayEnd bool
 
 	created     []object.Key
 	stopRenewal context.CancelFunc
@@ -67,16 +71,7 @@ type Guest struct {
 
 // Prepare computes a Guest's objects. It only reads the cluster.
 func Prepare(ctx context.Context, c *client.Client, o Options) (*Guest, error) {
-	job, err := api.Encode(api.Job, &batchv1.Job{
-		ObjectMeta: metav1.ObjectMeta{Namespace: o.Dependency.Namespace, Name: o.Dependency.Name},
-		Spec: batchv1.JobSpec{
-			Suspend:                 new(true), // until the objects that it owns exist
-			BackoffLimit:            new(int32(0)),
-			ActiveDeadlineSeconds:   new(int64(lease.Seconds())),
-			TTLSecondsAfterFinished: new(int32(5)),
-			Template:                corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels.Set{labelJob: o.Dependency.Name}}, Spec: o.Pod},
-		},
-	})
+	job, err := buildJob(metav1.ObjectMeta{Namespace: o.Dependency.Namespace, Name: o.Dependency.Name}, corev1.PodTemplateSpec{Spec: o.Pod})
 	if err != nil {
 		return nil, err
 	}
@@ -94,6 +89,20 @@ func Prepare(ctx context.Context, c *client.Client, o Options) (*Guest, error) {
 	}
 	g.needs = []object.Object{dependency}
 	return g, nil
+}
+
+func buildJob(meta metav1.ObjectMeta, template corev1.PodTemplateSpec) (object.Object, error) {
+	template.Labels = labels.Merge(template.Labels, labels.Set{labelJob: meta.Name})
+	return api.Encode(api.Job, &batchv1.Job{
+		ObjectMeta: meta,
+		Spec: batchv1.JobSpec{
+			Suspend:                 new(true), // until the objects that it owns exist
+			BackoffLimit:            new(int32(0)),
+			ActiveDeadlineSeconds:   new(int64(lease.Seconds())),
+			TTLSecondsAfterFinished: new(int32(30)), // until the client has read the outcome
+			Template:                template,
+		},
+	})
 }
 
 // Start creates the objects. The caller must call Close, even after an error.

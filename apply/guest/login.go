@@ -119,7 +119,7 @@ func (g *Guest) updateLogins(ctx context.Context, addsOwn bool) error {
 
 // refreshProvider sets or removes annotationRefresh on the provider's pods.
 func (g *Guest) refreshProvider(ctx context.Context, isMarked bool) error {
-	if !g.options.Dependency.Spec.Target.Provisions() {
+	if g.options.Dependency == nil || !g.options.Dependency.Spec.Target.Provisions() {
 		return nil
 	}
 

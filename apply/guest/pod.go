@@ -21,6 +21,9 @@ var imageFailures = []string{"ErrImagePull", "ImagePullBackOff", "InvalidImageNa
 // ErrImage means that a node cannot pull or run the image.
 var ErrImage = errors.New("cannot run the image")
 
+// ErrStart is an [ErrImage] that means that the image is there, but its container has ended.
+var ErrStart = fmt.Errorf("%w", ErrImage)
+
 // AwaitPod returns the name of the Job's pod when it runs. Meanwhile it reports each obstacle once.
 func (g *Guest) AwaitPod(ctx context.Context, report func(obstacle string)) (string, error) {
 	shown := ""
@@ -61,13 +64,20 @@ func (g *Guest) inspectPod(ctx context.Context) (name, obstacle string, _ error)
 		case c.Name != container.Name:
 		case s.Running != nil:
 			return pod.Name, "", nil
+		case s.Terminated != nil && g.mayEnd:
+			return pod.Name, "", nil
 		case s.Terminated != nil:
-			return "", "", fmt.Errorf("%w %s: it ended with status %d: %s", ErrImage, container.Image, s.Terminated.ExitCode, cmp.Or(s.Terminated.Message, s.Terminated.Reason))
+			return "", "", fmt.Errorf("%w %s: it ended with status %d: %s", ErrStart, container.Image, s.Terminated.ExitCode, cmp.Or(s.Terminated.Message, s.Terminated.Reason))
 		case s.Waiting != nil && slices.Contains(imageFailures, s.Waiting.Reason):
 			return "", "", fmt.Errorf("%w %s: %s", ErrImage, container.Image, podstate.ExplainWait(pod))
 		}
 	}
 
+	for _, c := range pod.Status.InitContainerStatuses {
+		if end := c.State.Terminated; end != nil && end.ExitCode != 0 && podstate.Ended(pod) {
+			return "", "", fmt.Errorf("the init container %s of pod %s ended with status %d: %s", c.Name, pod.Name, end.ExitCode, cmp.Or(end.Message, end.Reason))
+		}
+	}
 	if podstate.Ended(pod) {
 		return "", "", fmt.Errorf("pod %s has ended: %s", pod.Name, pod.Status.Message)
 	}

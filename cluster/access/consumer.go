@@ -50,7 +50,18 @@ func (r *resolver) listPods(namespace string, ref api.WorkloadReference) []objec
 	})
 }
 
-func (r *resolver) listOwnedPods(o object.Object) (pods []object.Object) {
+// listOwnedPods includes the pods of o's tasks.
+func (r *resolver) listOwnedPods(o object.Object) []object.Object {
+	pods := r.listControlledPods(o)
+	for _, job := range r.finder.Find(api.Job, o.Namespace(), index.ByOwner(o.Meta().UID)) {
+		if ref := FindPrincipal(job); ref != nil && ref.UID == o.Meta().UID {
+			pods = append(pods, r.listControlledPods(job)...)
+		}
+	}
+	return pods
+}
+
+func (r *resolver) listControlledPods(o object.Object) (pods []object.Object) {
 	if api.Pod.Is(o) {
 		return []object.Object{o}
 	}
@@ -60,7 +71,7 @@ func (r *resolver) listOwnedPods(o object.Object) (pods []object.Object) {
 		}
 		for _, owned := range r.finder.Find(k, o.Namespace(), index.ByOwner(o.Meta().UID)) {
 			if ref := owned.Controller(); ref != nil && ref.UID == o.Meta().UID {
-				pods = append(pods, r.listOwnedPods(owned)...)
+				pods = append(pods, r.listControlledPods(owned)...)
 			}
 		}
 	}

@@ -60,14 +60,15 @@ func actsForItself(o object.Object) bool {
 // Deployment, Pod to Job to CronJob, or the pod itself. Each step must name a
 // live object in the pod's namespace by its UID; else the pod acts for nobody,
 // and false is returned. The chain ends at an object that was adopted, or whose
-// controller is of another kind, such as an operator's. Selectors do not count.
+// controller is of another kind, such as an operator's. Selectors do not count. A Job at
+// the end of the chain acts for the workload whose task it is, if any.
 func WorkloadOf(s State, pod object.Object) (Workload, bool) { return findWorkload(s, pod) }
 
 func findWorkload(s Getter, pod object.Object) (Workload, bool) {
 	o := pod
 	for {
 		if actsForItself(o) {
-			return Workload{Kind: o.Kind(), Name: o.Name(), UID: o.Meta().UID}, true
+			return resolveTask(s, o)
 		}
 		r, k := findMaker(o)
 		up, ok := owner(s, k, pod.Namespace(), r)

@@ -40,8 +40,9 @@ func (p *problems) validateTools(tools *api.ClassTools) {
 		return
 	}
 
-	if len(tools.Dump) == 0 || len(tools.Load) == 0 {
-		p.invalid(".spec.tools", "needs the commands dump and load")
+	isOnlyClient := len(tools.Client) > 0 && len(tools.Dump) == 0 && len(tools.Load) == 0
+	if !isOnlyClient && (len(tools.Dump) == 0 || len(tools.Load) == 0) {
+		p.invalid(".spec.tools", "needs the commands dump and load, or only client")
 	}
 	if tools.Format != "" {
 		p.oneOf(".spec.tools.format", tools.Format, api.FormatPostgreSQL, api.FormatMySQL)

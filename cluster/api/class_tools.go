@@ -6,7 +6,7 @@ const (
 	FormatMySQL      = "mysql"
 )
 
-// ClassTools are the commands that copy the data of an instance. They run as user 999 in a
+// ClassTools are the commands that open an instance and copy its data. They run as user 999 in a
 // temporary pod, which is a consumer of the instance. The binding's files are in
 // $SERVICE_BINDING_ROOT/instance, and its entry uri is in $WRIT_URI.
 type ClassTools struct {
@@ -18,12 +18,15 @@ type ClassTools struct {
 	Format string `json:"format,omitempty"`
 	// Check is repeated until the login works, and prints one line that identifies the server.
 	Check []string `json:"check,omitempty"`
-	// Dump prints the data. Required.
-	Dump []string `json:"dump"`
+	// Client opens the class's own client for 'writ exec'. The user's command, if any, follows as
+	// further arguments, and must then run in its place, with the variables that log clients in.
+	Client []string `json:"client,omitempty"`
+	// Dump prints the data. It requires load.
+	Dump []string `json:"dump,omitempty"`
 	// Load reads a dump from its input, and must refuse an instance that has data. At the end
 	// of the input it must run sh -c "$WRIT_CONFIRM", which fails unless the input was whole.
-	// After any failure, it must undo its changes. Required.
-	Load []string `json:"load"`
+	// After any failure, it must undo its changes. It requires dump.
+	Load []string `json:"load,omitempty"`
 	// Unpack reads one of pg_dump's archives, and prints it as SQL.
 	Unpack []string `json:"unpack,omitempty"`
 }

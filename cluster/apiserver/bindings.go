@@ -40,3 +40,15 @@ func (s *Server) serveBindingFiles(w http.ResponseWriter, r *http.Request) error
 	s.sendValue(w, r, http.StatusOK, files)
 	return nil
 }
+
+// serveWorkloadBindings gives a workload's credentials to a user who could read them in its pods.
+func (s *Server) serveWorkloadBindings(w http.ResponseWriter, r *http.Request) error {
+	workload := api.WorkloadReference{Kind: r.PathValue("kind"), Name: r.PathValue("name")}
+	files, err := s.client(callOf(r)).ReadWorkloadBindings(r.PathValue("namespace"), workload)
+	if err != nil {
+		return err
+	}
+
+	s.sendValue(w, r, http.StatusOK, files)
+	return nil
+}

@@ -64,6 +64,9 @@ func Authorize(u User, a Attributes, f Facts) Decision {
 	if strings.HasPrefix(a.Path, api.PathImages) {
 		return allow("the handler checks the right to the namespace's images")
 	}
+	if strings.HasPrefix(a.Path, api.PathWorkloadBindings) {
+		return allow("the handler checks the right to the workload")
+	}
 	if a.Path == api.PathAlerts || strings.HasPrefix(a.Path, api.PathPrometheus+"/") {
 		return allow("the handler limits the answer to namespaces whose pods the user may list")
 	}

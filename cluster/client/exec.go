@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"strconv"
+	"time"
 
 	"golang.org/x/net/websocket"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -54,21 +56,47 @@ type ExecOptions struct {
 	Stdin io.Reader
 	// Stdout and Stderr receive the command's output.
 	Stdout, Stderr io.Writer
+	// TTY gives the command a terminal, whose output all goes to Stdout.
+	TTY bool
+	// Resize, if set, has the first size of that terminal and each later size.
+	Resize <-chan TerminalSize
 }
 
-// Exec runs a command in a container. It returns nil only if the server reports its success.
+// TerminalSize is the size of a terminal, in characters.
+type TerminalSize struct{ Width, Height uint16 }
+
+// ExitError means that a command ran and ended with a code other than zero.
+type ExitError struct {
+	Code int
+	// Message is the server's description.
+	Message string
+}
+
+func (e *ExitError) Error() string { return e.Message }
+
+// Exec runs a command in a container. It returns nil only if the server reports its success,
+// and an [ExitError] if the server reports an exit code.
 func (c *Client) Exec(ctx context.Context, namespace, pod string, o ExecOptions) error {
 	if len(o.Command) == 0 {
 		return errors.New("run a command: it is empty")
 	}
+	return c.streamCommand(ctx, namespace, pod, "/exec", o)
+}
 
+// Attach connects the streams of o to the main process of a container. It ignores o.Command.
+func (c *Client) Attach(ctx context.Context, namespace, pod string, o ExecOptions) error {
+	o.Command = nil
+	return c.streamCommand(ctx, namespace, pod, "/attach", o)
+}
+
+func (c *Client) streamCommand(ctx context.Context, namespace, pod, subresource string, o ExecOptions) error {
 	path, err := buildPath(api.Pod, api.Pod.Key(namespace, pod))
 	if err != nil {
 		return err
 	}
 
 	query := url.Values{"container": {o.Container}, "command": o.Command}
-	for name, isSet := range map[string]bool{"stdin": o.Stdin != nil, "stdout": o.Stdout != nil, "stderr": o.Stderr != nil} {
+	for name, isSet := range map[string]bool{"stdin": o.Stdin != nil, "stdout": o.Stdout != nil, "stderr": o.Stderr != nil && !o.TTY, "tty": o.TTY} {
 		if isSet {
 			query.Set(name, "true")
 		}
@@ -78,7 +106,7 @@ func (c *Client) Exec(ctx context.Context, namespace, pod string, o ExecOptions)
 		protocol = remotecommand.StreamProtocolV5Name // it can signal the end of the input
 	}
 
-	conn, err := c.dialWebSocket(ctx, path+"/exec", query, protocol)
+	conn, err := c.dialWebSocket(ctx, path+subresource, query, protocol)
 	if err != nil {
 		return err
 	}
@@ -89,6 +117,10 @@ func (c *Client) Exec(ctx context.Context, namespace, pod string, o ExecOptions)
 	if o.Stdin != nil {
 		go sendInput(conn, o.Stdin, readFailure)
 	}
+
+	finished := make(chan struct{})
+	defer close(finished)
+	go sendControls(conn, o.Resize, finished)
 
 	err = receiveOutput(ctx, conn, o)
 	select {
@@ -122,12 +154,36 @@ func sendInput(conn *webSocket, input io.Reader, readFailure chan<- error) {
 	}
 }
 
+// sendControls sends the terminal's sizes, and the pings that keep proxies from closing an
+// idle connection. It leaves it to receiveOutput to report a broken connection.
+func sendControls(conn *webSocket, sizes <-chan TerminalSize, finished <-chan struct{}) {
+	ping := websocket.Codec{Marshal: func(any) ([]byte, byte, error) { return nil, websocket.PingFrame, nil }}
+	ticker := time.NewTicker(pingPeriod)
+	defer ticker.Stop()
+
+	for {
+		select {
+		case <-finished:
+			return
+		case <-ticker.C:
+			_ = ping.Send(conn.Conn, nil)
+		case size, isOpen := <-sizes:
+			if !isOpen {
+				sizes = nil
+				continue
+			}
+			encoded, _ := json.Marshal(size) // numbers always encode
+			_, _ = conn.Write(append([]byte{remotecommand.StreamResize}, encoded...))
+		}
+	}
+}
+
 func receiveOutput(ctx context.Context, conn *webSocket, o ExecOptions) error {
 	outputs := map[byte]io.Writer{remotecommand.StreamStdOut: o.Stdout, remotecommand.StreamStdErr: o.Stderr}
 	var buffer bytes.Buffer
 	for {
 		if err := receiveFrame(conn, &buffer); err != nil {
-			return fmt.Errorf("read the output of %s: %w", o.Command[0], errors.Join(ctx.Err(), err))
+			return fmt.Errorf("read the output of %s: %w", nameProcess(o), errors.Join(ctx.Err(), err))
 		}
 
 		switch frame := buffer.Bytes(); {
@@ -137,13 +193,33 @@ func receiveOutput(ctx context.Context, conn *webSocket, o ExecOptions) error {
 				return err
 			}
 		case frame[0] == remotecommand.StreamErr:
-			var status metav1.Status
-			if err := json.Unmarshal(frame[1:], &status); err != nil || status.Status != metav1.StatusSuccess {
-				return errors.Join(err, errors.New(status.Message))
-			}
-			return nil
+			return parseOutcome(frame[1:])
 		}
 	}
+}
+
+func nameProcess(o ExecOptions) string {
+	if len(o.Command) == 0 {
+		return "container " + o.Container
+	}
+	return o.Command[0]
+}
+
+// parseOutcome returns the error that the last message of a stream reports, if any.
+func parseOutcome(message []byte) error {
+	var status metav1.Status
+	if err := json.Unmarshal(message, &status); err != nil || status.Status == metav1.StatusSuccess {
+		return err
+	}
+
+	if status.Reason == remotecommand.NonZeroExitCodeReason && status.Details != nil {
+		for _, cause := range status.Details.Causes {
+			if code, err := strconv.Atoi(cause.Message); err == nil && cause.Type == remotecommand.ExitCodeCauseType {
+				return &ExitError{Code: code, Message: status.Message}
+			}
+		}
+	}
+	return errors.New(status.Message)
 }
 
 // receiveFrame is websocket.Message.Receive without an allocation for the payload. A control

@@ -25,8 +25,8 @@ import (
 const (
 	// portForwardProtocol is SPDY in the messages of a WebSocket.
 	portForwardProtocol = "SPDY/3.1+portforward.k8s.io"
-	// portForwardPingPeriod keeps proxies from closing an idle connection.
-	portForwardPingPeriod = 10 * time.Second
+	// pingPeriod keeps proxies from closing an idle connection.
+	pingPeriod = 10 * time.Second
 	// errorStreamTimeout bounds the wait for the end of the error stream.
 	errorStreamTimeout = 2 * time.Second
 	// lateErrorTimeout replaces errorStreamTimeout in Read once the pod has sent data.
@@ -85,7 +85,7 @@ func (c *Client) DialPod(ctx context.Context, namespace, pod string, port uint16
 		return nil, fmt.Errorf("%w: the server chose no subprotocol", ErrPortForwardUnsupported)
 	}
 
-	tunnel, err := spdy.NewClientConnectionWithPings(socket, portForwardPingPeriod)
+	tunnel, err := spdy.NewClientConnectionWithPings(socket, pingPeriod)
 	if err != nil {
 		return nil, fmt.Errorf("start SPDY connection: %w", err)
 	}

@@ -1,5 +1,5 @@
 // Package envvar implements Kubernetes' syntax for references to environment variables:
-// $(NAME) is a reference, and $$ is a dollar sign.
+// $(NAME) is a reference, and $$ is a dollar sign. It also finds the hosts that values name.
 //
 // This package is a building block of Writ. docs/architecture.md lists those for users.
 package envvar
@@ -8,6 +8,9 @@ import (
 	"slices"
 	"strings"
 )
+
+// Escape returns the text that expands to text.
+func Escape(text string) string { return strings.ReplaceAll(text, "$", "$$") }
 
 // Expand replaces each reference by the value that lookup returns. A reference to an
 // undefined variable stays as it is.

@@ -26,6 +26,32 @@ func (r *Registry) BuildBindingFiles(pod object.Object, sign func(*api.Binding) 
 	return files, nil
 }
 
+// ReadWorkloadBindings returns the files and variables that a pod of a workload would get,
+// without identity tokens. It needs a right with which the user could read them in a pod.
+func (c *Client) ReadWorkloadBindings(namespace string, w api.WorkloadReference) (api.BindingFiles, error) {
+	t := c.begin()
+	files := api.BindingFiles{Bindings: map[string]string{}, Variables: map[string]string{}}
+
+	kind := findWorkloadKind(access.Workload{Kind: w.Kind})
+	if kind.Kind == "" {
+		return files, apierrors.NewBadRequest(w.Kind + " is not a kind of workload")
+	}
+	if t.u.isRestricted() && !t.mayChangeWorkload(namespace, w) && !t.mayExecInWorkload(namespace, w) {
+		return files, apierrors.NewForbidden(resourceOf(kind), w.Name,
+			fmt.Errorf("user %q can neither update it nor run commands in its pods, and so cannot read its bindings", t.u.Name))
+	}
+	if _, exists := t.snap.Get(kind.Key(namespace, w.Name)); !exists {
+		return files, apierrors.NewNotFound(resourceOf(kind), w.Name)
+	}
+
+	for _, d := range access.ListDependenciesOf(t.snap, namespace, w) {
+		if err := t.addBinding(&files, d, nil); err != nil {
+			return files, err
+		}
+	}
+	return files, nil
+}
+
 // listAcceptedLogins returns the passwords, by user, that a provider's pod must accept.
 func (t *tx) listAcceptedLogins(pod object.Object) map[string]string {
 	logins := map[string]string{}
@@ -50,6 +76,7 @@ func (t *tx) listAcceptedLogins(pod object.Object) map[string]string {
 }
 
 // addBinding adds what a Dependency gives to its consumer, or says why that is incomplete.
+// If sign is nil, it adds no identity token.
 func (t *tx) addBinding(files *api.BindingFiles, d *api.Dependency, sign func(*api.Binding) (string, error)) error {
 	if !d.Spec.HasBindingFiles() && !d.Spec.HasVariables() {
 		return nil
@@ -67,7 +94,7 @@ func (t *tx) addBinding(files *api.BindingFiles, d *api.Dependency, sign func(*a
 		return nil
 	}
 
-	if instance != nil {
+	if instance != nil && sign != nil {
 		token, err := sign(instance)
 		if err != nil {
 			return err

@@ -45,7 +45,7 @@ func findHooks(group, kind string) hooks {
 	case is(&api.ControllerRevision):
 		return hooks{validate: (*tx).authorizeRevision}
 	case is(&api.Job):
-		return hooks{prepare: func(_ *tx, tree map[string]any) error { return selectPods(tree) }, validate: (*tx).authorizeTemplate}
+		return hooks{prepare: func(_ *tx, tree map[string]any) error { return selectPods(tree) }, validate: (*tx).authorizeJob}
 	case is(&api.ReplicaSet):
 		return hooks{validate: (*tx).authorizeTemplate}
 	case is(&api.PriorityClass):

@@ -14,6 +14,7 @@ import (
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/rbac"
 )
 
 // authorizePod rejects the writes of a pod that would give the writer more than
@@ -42,6 +43,36 @@ func (t *tx) authorizePod(o, old object.Object) error {
 		return nil
 	}
 	return t.authorizeCodeChange(api.Pod, o, old, "an image of its pod")
+}
+
+// authorizeJob guards a Job that acts for another workload. old is zero on create.
+func (t *tx) authorizeJob(o, old object.Object) error {
+	named := o.Meta().Annotations[api.AnnotationActsFor]
+	if named == "" {
+		return t.authorizeTemplate(o, old)
+	}
+
+	kind, name, _ := strings.Cut(named, "/")
+	isFromBlueprint := t.u.Name == provisioner.Name
+	if isFromBlueprint || (t.u.isRestricted() && !t.mayChangeWorkload(o.Namespace(), api.WorkloadReference{Kind: kind, Name: name})) {
+		return apierrors.NewForbidden(resourceOf(api.Job), o.Name(), fmt.Errorf("user %q cannot update %s %s, and so cannot run a task with its access", t.u.Name, kind, name))
+	}
+	return t.authorizeTemplate(o, old)
+}
+
+func (t *tx) mayChangeWorkload(namespace string, w api.WorkloadReference) bool {
+	kind := findWorkloadKind(access.Workload{Kind: w.Kind})
+	return t.may("update", kind, namespace, w.Name) || t.may("patch", kind, namespace, w.Name)
+}
+
+// mayExecInWorkload reports whether the user may run commands in a live pod of a workload.
+func (t *tx) mayExecInWorkload(namespace string, w api.WorkloadReference) bool {
+	user := rbac.User{Name: t.u.Name, Groups: t.u.Groups}
+	return slices.ContainsFunc(access.ListPods(t.snap, namespace, w), func(o object.Object) bool {
+		pod, err := api.Decode[corev1.Pod](o)
+		request := rbac.Request{Verb: "create", Resource: api.Pod.Resource, Subresource: "exec", Namespace: namespace, Name: o.Name()}
+		return err == nil && access.Live(pod) && t.r.rolesOf(t.snap).Decide(user, request).Allowed
+	})
 }
 
 // authorizeTemplate guards the pod template of a ReplicaSet or Job. old is zero on create.
@@ -73,8 +104,7 @@ func (t *tx) authorizeCodeChange(k api.Kind, o, old object.Object, what string) 
 			continue
 		}
 		for _, w := range t.listIdentities(o.Namespace(), w) {
-			owner := findWorkloadKind(w)
-			if !t.may("update", owner, o.Namespace(), w.Name) && !t.may("patch", owner, o.Namespace(), w.Name) {
+			if !t.mayChangeWorkload(o.Namespace(), api.WorkloadReference{Kind: w.Kind, Name: w.Name}) {
 				return apierrors.NewForbidden(resourceOf(k), o.Name(), fmt.Errorf("user %q cannot update %s %s, and so cannot change %s", t.u.Name, w.Kind, w.Name, what))
 			}
 		}

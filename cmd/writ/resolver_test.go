@@ -41,6 +41,7 @@ var clusterCommands = map[string]clusterCommand{
 	"diff":               {"--since 1m", false},
 	"drain":              {"node-1", true},
 	"dump":               {"db", true},
+	"exec":               {"deployment/web -- true", true},
 	"get":                {"configmaps", false},
 	"graph":              {"--live", false},
 	"history":            {"", false},

@@ -50,20 +50,26 @@ func (w *Worker) environment(ctx context.Context, spec *corev1.Container) (*envi
 	for _, link := range w.listServiceLinks() {
 		e.setServiceLink(link)
 	}
+
+	bound, err := w.readVariables()
+	if err != nil {
+		return nil, err
+	}
+	return e, w.resolveVariables(ctx, e, spec, bound)
+}
+
+// resolveVariables adds a container's variables to e. bound has the variables of its bindings.
+func (w *Worker) resolveVariables(ctx context.Context, e *environment, spec *corev1.Container, bound map[string]string) error {
 	for _, from := range spec.EnvFrom {
 		values, err := w.envFrom(ctx, from)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		for _, name := range sortedKeys(values) {
 			e.set(from.Prefix+name, values[name])
 		}
 	}
 
-	bound, err := w.readVariables()
-	if err != nil {
-		return nil, err
-	}
 	for _, name := range sortedKeys(bound) {
 		e.set(name, bound[name])
 	}
@@ -80,7 +86,7 @@ func (w *Worker) environment(ctx context.Context, spec *corev1.Container) (*envi
 			var ok bool
 			var err error
 			if value, ok, err = w.valueFrom(ctx, v.ValueFrom, spec.Name); err != nil {
-				return nil, fmt.Errorf("variable %s: %w", v.Name, err)
+				return fmt.Errorf("variable %s: %w", v.Name, err)
 			}
 			if !ok {
 				continue
@@ -88,7 +94,7 @@ func (w *Worker) environment(ctx context.Context, spec *corev1.Container) (*envi
 		}
 		e.set(v.Name, value)
 	}
-	return e, nil
+	return nil
 }
 
 func (w *Worker) envFrom(ctx context.Context, from corev1.EnvFromSource) (map[string]string, error) {

@@ -113,9 +113,12 @@ func (r *reconciler) findPodUnits(ctx context.Context, o object.Object) (units [
 
 // workloadFacts is what decides whom a workload's pods act for.
 func workloadFacts(o object.Object) any {
-	facts := [2]string{o.Meta().UID}
+	facts := [3]string{o.Meta().UID}
 	if ref := o.Controller(); ref != nil {
 		facts[1] = ref.UID
+	}
+	if ref := access.FindPrincipal(o); ref != nil {
+		facts[2] = ref.UID
 	}
 	return facts
 }

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/writ-dev/writ/cluster/envvar"
 )
 
 var (
@@ -27,8 +29,8 @@ var (
 
 // FindExternalName returns the name or IPv4 address by which a Dependency would allow a
 // host outside the cluster. It returns "" if the program is unlikely to connect to one.
-// h is a result of FindHosts(key, text).
-func FindExternalName(key, text string, h Host) string {
+// h is a result of envvar.FindHosts(key, text).
+func FindExternalName(key, text string, h envvar.Host) string {
 	if m := inlineKey.FindStringSubmatch(text[:h.Start]); m != nil {
 		key = m[1]
 	} else if strings.Contains(key, "=") { // the previous argument has its own value

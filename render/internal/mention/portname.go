@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/envvar"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -31,11 +32,11 @@ var (
 // findNamedPorts returns the settings that have the name of a Service's port in place of its number.
 func (x index) findNamedPorts(d render.Document, pod *corev1.PodTemplateSpec, settings []setting) (found []Undeclared) {
 	for _, s := range settings {
-		if otherKey.MatchString(s.key) {
+		if envvar.IsNeverHost(s.key) {
 			continue
 		}
 
-		for _, word := range wordPattern.FindAllString(s.text, -1) {
+		for _, word := range envvar.ListWords(s.text) {
 			m := namedAddress.FindStringSubmatch(word)
 			if m == nil {
 				continue

@@ -1,3 +1,4 @@
+// Package mention finds the services that a workload's environment and arguments name.
 package mention
 
 import (
@@ -13,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/envvar"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render"
@@ -111,7 +113,7 @@ func FindUndeclared(documents []render.Document) (found []Undeclared) {
 		workload, first := d.Object.Key(), len(found)
 		settings := x.listSettings(workload.Namespace, path+".spec", &template.Spec)
 		for _, s := range settings {
-			for _, h := range FindHosts(s.key, s.text) {
+			for _, h := range envvar.FindHosts(s.key, s.text) {
 				key, service := x.findService(workload.Namespace, h.Name)
 				if service == nil || key.Namespace == workload.Namespace && selectsPod(service, template) {
 					continue
@@ -212,10 +214,10 @@ func (x index) listContainerSettings(namespace, path string, c corev1.Container)
 		}
 	}
 	for i, text := range c.Command {
-		all = append(all, setting{lang.JoinIndex(path+".command", i), "the command", FindArgumentKey(c.Command, i), text, false})
+		all = append(all, setting{lang.JoinIndex(path+".command", i), "the command", envvar.FindArgumentKey(c.Command, i), text, false})
 	}
 	for i, text := range c.Args {
-		all = append(all, setting{lang.JoinIndex(path+".args", i), "an argument", FindArgumentKey(c.Args, i), text, false})
+		all = append(all, setting{lang.JoinIndex(path+".args", i), "an argument", envvar.FindArgumentKey(c.Args, i), text, false})
 	}
 	return all
 }

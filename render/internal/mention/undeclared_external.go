@@ -11,6 +11,7 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/envvar"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
 )
@@ -19,7 +20,7 @@ import (
 func (x index) findExternal(d render.Document, pod *corev1.PodTemplateSpec, settings []setting) (found []Undeclared) {
 	workload := d.Object.Key()
 	for _, s := range settings {
-		for _, h := range FindHosts(s.key, s.text) {
+		for _, h := range envvar.FindHosts(s.key, s.text) {
 			host := FindExternalName(s.key, s.text, h)
 			if host == "" || x.isInCluster(workload.Namespace, host) || x.isOwnIngressHost(workload.Namespace, pod, host) {
 				continue

@@ -23,7 +23,7 @@ var kubectlCommands = map[string]string{
 	"create":    editSource, "edit": editSource, "patch": editSource, "replace": editSource, "set": editSource,
 	"scale": editSource, "autoscale": editSource, "expose": editSource, "label": editSource, "annotate": editSource,
 	"cluster-info": "use 'writ status'",
-	"exec":         "", "attach": "", "cp": "", "port-forward": "", "proxy": "", "auth": "", "taint": "", "api-resources": "", "api-versions": "",
+	"attach":       "", "cp": "", "port-forward": "", "proxy": "", "auth": "", "taint": "", "api-resources": "", "api-versions": "",
 }
 
 const (
@@ -69,7 +69,7 @@ var kubectlFlags = []struct{ commands, flags, hint string }{
 	{"logs", "-w --watch", "use -f"},
 	{"logs", "-l --selector", "use 'writ logs KIND/NAME' for all pods of a workload"},
 	{"logs", "--all-containers", "all containers are the default"},
-	{"run", "--image", "'writ run' starts a Workflow; for a single pod, use 'kubectl run'"},
+	{"run", "--image", "'writ run' starts a Workflow; for a one-off task, use 'writ exec WORKLOAD --new -- COMMAND'"},
 	{"drain", "--ignore-daemonsets", "DaemonSet pods always stay"},
 	{"version", "--client", "'writ version' is the client's; 'writ status' has the servers'"},
 	{"get", "--field-selector --sort-by --show-labels --no-headers --label-columns -L --raw --watch-only --ignore-not-found -f --filename", "use 'kubectl get': " + findsCluster},

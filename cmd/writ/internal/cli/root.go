@@ -137,7 +137,7 @@ diagnostics.`,
 		a.fetchCmd(), a.vendorCmd(), live(a.schemaCmd()), a.imageCmd(), a.cacheCmd())
 	add("Test and review changes", a.checkCmd(), a.lintCmd(), a.testCmd(), live(a.diffCmd()), live(a.graphCmd()), a.refactorCmd(), a.unitsCmd())
 	add("Deploy", live(a.planCmd()), live(a.applyCmd()), live(a.syncCmd()), live(a.historyCmd()), live(a.rollbackCmd()), live(a.deleteCmd()))
-	add("Inspect and operate applications", live(a.getCmd()), live(a.logsCmd()), live(a.uiCmd()), live(a.suggestCmd()), live(a.observerCmd()),
+	add("Inspect and operate applications", live(a.getCmd()), live(a.logsCmd()), live(a.execCmd()), live(a.uiCmd()), live(a.suggestCmd()), live(a.observerCmd()),
 		live(a.recommendCmd()), live(a.runCmd()), live(a.offerCmd()), live(a.rotateCmd()), live(a.dumpCmd()), live(a.loadCmd()))
 	add("Operate Writ's cluster", a.serverCmd(), a.agentCmd(), live(a.statusCmd()), live(a.loginCmd()), live(a.tokenCmd()), live(a.drainCmd()),
 		live(a.cordonCmd()), live(a.uncordonCmd()), live(a.backupCmd()), live(a.restoreCmd()), a.recoverCmd(), a.keyCmd(), a.systemdCmd(), a.appArmorCmd())

@@ -9,6 +9,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy/transfer"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/copies"
+	"github.com/writ-dev/writ/cmd/writ/internal/dev/site"
 	"github.com/writ-dev/writ/render/project"
 )
 
@@ -88,31 +89,22 @@ func (a *app) openTransferSite(cmd *cobra.Command, flags *transferFlags, dir str
 		return transfer.Site{}, err
 	}
 
-	if !cmd.Flags().Changed("copy") {
-		rendered, cluster, err := a.cluster.WithoutBuilds().Load(cmd.Context(), p)
-		return transfer.Site{Project: p, Rendered: rendered, Cluster: cluster}, err
+	if cmd.Flags().Changed("copy") {
+		return site.OpenCopy(cmd.Context(), a.cluster, p, flags.copy)
 	}
-
-	if err := copies.ValidateName(flags.copy.Name); err != nil {
-		return transfer.Site{}, err
-	}
-	c, err := copies.Load(cmd.Context(), a.cluster.WithoutBuilds(), p, flags.copy)
-	if err != nil {
-		return transfer.Site{}, err
-	}
-	return transfer.Site{Project: p, Rendered: &c.Rendered, Cluster: c.Cluster, CopyNamespace: c.Namespace}, nil
+	return site.Open(cmd.Context(), a.cluster, p)
 }
 
 type transferFunc func(context.Context, *terminal.Printer, transfer.Site, transfer.Options) (*transfer.Result, error)
 
 func (a *app) runTransfer(cmd *cobra.Command, flags *transferFlags, dir string, run transferFunc) error {
-	site, err := a.openTransferSite(cmd, flags, dir)
+	opened, err := a.openTransferSite(cmd, flags, dir)
 	if err != nil {
 		return err
 	}
-	defer site.Cluster.Close()
+	defer opened.Cluster.Close()
 
-	result, err := run(cmd.Context(), a.ui, site, flags.Options)
+	result, err := run(cmd.Context(), a.ui, opened, flags.Options)
 	if err != nil || flags.output == "" {
 		return err
 	}

@@ -10,10 +10,20 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/project"
 )
+
+// RunningRelease is the release of a project that a cluster has.
+type RunningRelease struct {
+	ReleaseName
+	// Environment is empty for a project without environments.
+	Environment string
+	// Namespaces has the release's own namespace, and then the other namespaces of its objects.
+	Namespaces []string
+}
 
 // FindProjectScope returns the workloads of the enclosing project's release. Outside a project,
 // or without a release, it returns the namespace. namespace and home are the results of
@@ -24,6 +34,26 @@ func (f Connector) FindProjectScope(ctx context.Context, c *Cluster, namespace, 
 		return scope, nil
 	}
 
+	release, err := f.FindRunningRelease(ctx, c, home, isNamed)
+	if err != nil {
+		return inspect.Scope{}, err
+	}
+	if release == nil {
+		f.UI.Step("note", "no release of this project can be read, so all of namespace %s is used", namespace)
+		return scope, nil
+	}
+
+	if !isNamed {
+		scope.Namespaces = release.Namespaces
+	}
+	scope.ListObjects = func(ctx context.Context) ([]object.Key, error) { return c.listInventory(ctx, release.ReleaseName) }
+	return scope, nil
+}
+
+// FindRunningRelease returns the release of the enclosing project, or of its selected environment,
+// that a cluster has. It returns nil if the user can read none. home is the namespace of the
+// flags or the context, and isNamed says that the user has chosen it.
+func (f Connector) FindRunningRelease(ctx context.Context, c *Cluster, home string, isNamed bool) (*RunningRelease, error) {
 	// A context's own namespace, such as a copy's, is a choice too.
 	isFixed := isNamed || len(f.Environments) > 0 || home != metav1.NamespaceDefault
 	candidates, err := f.listReleases(ctx, home, isFixed)
@@ -31,36 +61,35 @@ func (f Connector) FindProjectScope(ctx context.Context, c *Cluster, namespace, 
 		err = c.DetectTarget(ctx)
 	}
 	if err != nil {
-		return scope, err
+		return nil, err
 	}
 
-	var found []ReleaseName
+	var found []RunningRelease
 	for _, release := range candidates {
 		used, err := c.listReleaseNamespaces(ctx, release.Namespace, release.Name)
-		switch {
-		case apierrors.IsNotFound(err) || apierrors.IsForbidden(err):
+		if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
 			continue
-		case err != nil:
-			return scope, fmt.Errorf("read release %s: %w", release.Name, err)
-		case !isNamed:
-			scope.Namespaces = append([]string{release.Namespace}, slices.DeleteFunc(used, func(name string) bool { return name == release.Namespace })...)
 		}
+		if err != nil {
+			return nil, fmt.Errorf("read release %s: %w", release.Name, err)
+		}
+
+		others := slices.DeleteFunc(used, func(name string) bool { return name == release.Namespace })
+		release.Namespaces = append([]string{release.Namespace}, others...)
 		found = append(found, release)
 	}
 
 	switch len(found) {
 	case 0:
-		f.UI.Step("note", "no release of this project can be read, so all of namespace %s is used", namespace)
-		return scope, nil
+		return nil, nil
 	case 1:
-		scope.ListObjects = func(ctx context.Context) ([]object.Key, error) { return c.listInventory(ctx, found[0]) }
-		return scope, nil
+		return &found[0], nil
 	}
-	return inspect.Scope{}, fmt.Errorf("the cluster has the releases %s and %s of this project; choose one with --env", found[0].Name, found[1].Name)
+	return nil, terminal.Usagef("the cluster has the releases %s and %s of this project; choose one with --env", found[0].Name, found[1].Name)
 }
 
 // listReleases returns the releases that the project, or its selected environment, may have.
-func (f Connector) listReleases(ctx context.Context, home string, isFixed bool) (releases []ReleaseName, _ error) {
+func (f Connector) listReleases(ctx context.Context, home string, isFixed bool) (releases []RunningRelease, _ error) {
 	p, selected, err := f.OpenEnvironment()
 	if err != nil {
 		return nil, err
@@ -79,7 +108,7 @@ func (f Connector) listReleases(ctx context.Context, home string, isFixed bool) 
 		if isFixed {
 			namespace = home
 		}
-		releases = append(releases, ReleaseName{namespace, name})
+		releases = append(releases, RunningRelease{ReleaseName: ReleaseName{namespace, name}, Environment: e.Name})
 	}
 	return releases, nil
 }

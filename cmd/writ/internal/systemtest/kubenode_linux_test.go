@@ -62,8 +62,19 @@ func TestKubeNode(t *testing.T) {
 		"GIT_COMMITTER_NAME": "test", "GIT_COMMITTER_EMAIL": "test@example.com",
 	})
 	params.Cmds["loadetcd"] = node.loadDump
+	t.Run("exec-on-writ", testExecOnWrit)
 	node.addNamespaces(&params)
 	runObservedScripts(t, params)
+	testscript.Run(t, params)
+}
+
+// testExecOnWrit runs the script of writ exec on Writ's cluster too, with the same images.
+func testExecOnWrit(t *testing.T) {
+	t.Parallel()
+	kubeconfig := startEmptyUp(t, harness.CreateReadableDir(t))
+
+	params := harness.ConfigureScripts(t, "", map[string]string{"TARGET": "writ", "KUBECONFIG": kubeconfig, "NS": "default"})
+	params.Files = []string{"testdata/kubenode/exec.txtar"}
 	testscript.Run(t, params)
 }
 

@@ -14,8 +14,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/docker/go-connections/nat"
 
+	"github.com/writ-dev/writ/cluster/envvar"
 	"github.com/writ-dev/writ/render/importer/internal/source"
-	"github.com/writ-dev/writ/render/internal/mention"
 )
 
 // port is a port that a service listens on.
@@ -66,13 +66,13 @@ func (c *converter) findConnections() {
 		}
 		for _, arguments := range [][]string{s.Entrypoint, s.Command} {
 			for i := range arguments {
-				arguments[i] = c.connectHosts(s, mention.FindArgumentKey(arguments, i), arguments[i])
+				arguments[i] = c.connectHosts(s, envvar.FindArgumentKey(arguments, i), arguments[i])
 			}
 		}
 		c.connectMountedHosts(s)
 		if s.HealthCheck != nil {
 			for i, text := range s.HealthCheck.Test {
-				s.HealthCheck.Test[i] = c.connectHosts(s, mention.FindArgumentKey(s.HealthCheck.Test, i), text)
+				s.HealthCheck.Test[i] = c.connectHosts(s, envvar.FindArgumentKey(s.HealthCheck.Test, i), text)
 			}
 		}
 	}
@@ -116,7 +116,7 @@ func (s *service) exposeBuiltPorts() {
 func (c *converter) connectMountedHosts(s *service) {
 	var renamed []string
 	for _, line := range s.listMountedLines() {
-		for _, h := range mention.FindHosts("", line) {
+		for _, h := range envvar.FindHosts("", line) {
 			target := c.resolveHost(s, strings.TrimSuffix(h.Name, "."))
 			if target == nil || target == s || !s.recordUse(target, h) {
 				continue
@@ -223,7 +223,7 @@ func (c *converter) resolveHost(from *service, host string) *service {
 
 // connectHosts records the services that a text names, and returns it with their apps' names.
 func (c *converter) connectHosts(s *service, key, text string) string {
-	for _, h := range slices.Backward(mention.FindHosts(key, text)) {
+	for _, h := range slices.Backward(envvar.FindHosts(key, text)) {
 		target := c.resolveHost(s, strings.TrimSuffix(h.Name, "."))
 		if value := s.Environment[strings.TrimSuffix(key, "HOST")+"PORT"]; h.Port == 0 && strings.HasSuffix(key, "HOST") && value != nil {
 			if number, err := strconv.ParseUint(*value, 10, 16); err == nil {
@@ -241,7 +241,7 @@ func (c *converter) connectHosts(s *service, key, text string) string {
 }
 
 // recordUse records that s connects to target, unless h is unlikely to be an address.
-func (s *service) recordUse(target *service, h mention.Host) bool {
+func (s *service) recordUse(target *service, h envvar.Host) bool {
 	hasPort := slices.ContainsFunc(target.ports, func(p port) bool { return p.number == h.Port })
 	if h.IsAmbiguous && h.Port < 80 && !hasPort {
 		return false // more likely a version, as in redis:7

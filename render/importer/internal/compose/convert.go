@@ -10,10 +10,10 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"github.com/writ-dev/writ/cluster/envvar"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/importer/internal/source"
-	"github.com/writ-dev/writ/render/internal/mention"
 )
 
 // Result is a converted project.
@@ -62,7 +62,7 @@ type service struct {
 	isJob bool
 	// named are the services whose host names it has.
 	named     []*service
-	externals []mention.Host
+	externals []envvar.Host
 	// build is nil unless the project builds its image.
 	build *build
 	// binds are its bind mounts by target.

@@ -5,19 +5,20 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/cluster/envvar"
 	"github.com/writ-dev/writ/render/importer/internal/source"
 	"github.com/writ-dev/writ/render/internal/mention"
 )
 
 // connectExternal records a host outside the project that a variable or argument names.
-func (c *converter) connectExternal(s *service, key, text string, h mention.Host) {
+func (c *converter) connectExternal(s *service, key, text string, h envvar.Host) {
 	if strings.HasSuffix(h.Name, ".docker.internal") {
 		c.addMissing(s.key(), "names %s, which only Docker resolves; replace it with an address, and declare a dependency on that", h.Name)
 		return
 	}
 
 	h.Name = mention.FindExternalName(key, text, h)
-	isKnown := slices.ContainsFunc(s.externals, func(o mention.Host) bool { return o.Name == h.Name && o.Port == h.Port })
+	isKnown := slices.ContainsFunc(s.externals, func(o envvar.Host) bool { return o.Name == h.Name && o.Port == h.Port })
 	if h.Name != "" && !isKnown {
 		s.externals = append(s.externals, h)
 	}

@@ -34,9 +34,8 @@ func Dump(ctx context.Context, ui *terminal.Printer, site Site, o Options) (*Res
 	}
 	defer s.close(ctx)
 
-	if s.otherProvider != "" {
-		return nil, fmt.Errorf("for instance %s, the cluster uses %s, but the project names %s; "+
-			"to dump the first, undo the change of provider in the project; to dump the second, apply it", o.Instance, s.otherProvider, s.result.Server)
+	if err := s.requireSameProvider("dump"); err != nil {
+		return nil, err
 	}
 
 	err = writeOutput(o.File, s.ui.Out, func(w io.Writer) error {

@@ -25,6 +25,7 @@ type instance struct {
 	consumers []*api.Dependency
 	// dependency leads the tools' Job to the provider.
 	dependency *api.Dependency
+	class      string
 	tools      *api.ClassTools
 	// image is empty if it is unknown.
 	image string
@@ -59,15 +60,13 @@ func resolveInstance(ctx context.Context, site Site, name, job string) (*instanc
 	if class == nil {
 		return nil, fmt.Errorf("ServiceClass %s does not exist; add it to the project", provided.Spec.Class)
 	}
-	if class.Spec.Tools == nil {
-		return nil, fmt.Errorf("the class %s of instance %s has no tools to dump and load; set spec.tools in its ServiceClass, as postgres, mysql and cloudnative-pg do", class.Name, name)
-	}
 
-	if len(class.Spec.Tools.Check) > 0 && dependency.Spec.Target.Provisions() {
+	tools := cmp.Or(class.Spec.Tools, new(api.ClassTools))
+	if len(tools.Check) > 0 && dependency.Spec.Target.Provisions() {
 		dependency.Annotations = map[string]string{api.AnnotationRotate: api.RotateWithoutDelay}
 	}
 
-	found := &instance{declared: declared, dependency: dependency, tools: class.Spec.Tools, image: class.Spec.Tools.Image}
+	found := &instance{declared: declared, dependency: dependency, class: class.Name, tools: tools, image: tools.Image}
 	if found.image == "" || provided.Spec.Version != "" || provided.Spec.Image != "" {
 		found.image = cmp.Or(access.FindServerImage(lookup, provided), found.image)
 	}
@@ -77,6 +76,24 @@ func resolveInstance(ctx context.Context, site Site, name, job string) (*instanc
 		}
 	}
 	return found, lookup.err
+}
+
+// requireTools fails unless the class has the tools for a verb.
+func (i *instance) requireTools(verb string) error {
+	switch {
+	case verb == verbExec && len(i.tools.Client) == 0:
+		return fmt.Errorf("the class %s of instance %s %w", i.class, i.declared.Name, ErrNoClient)
+	case verb != verbExec && len(i.tools.Dump) == 0:
+		return fmt.Errorf("the class %s of instance %s has no tools to dump and load; set spec.tools in its ServiceClass, as postgres, mysql and cloudnative-pg do", i.class, i.declared.Name)
+	}
+	return nil
+}
+
+// HasInstance reports whether the project declares an instance with this name.
+func (s Site) HasInstance(name string) (bool, error) {
+	objects, err := listUnboundDeclarations(s)
+	hasName := func(d *access.Declaration) bool { return d.Name == name }
+	return slices.ContainsFunc(access.ListDeclarations(access.NewObjects(objects), ""), hasName), err
 }
 
 // listUnboundDeclarations returns the documents of Writ's kinds before providers have replaced any.

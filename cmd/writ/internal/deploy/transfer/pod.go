@@ -12,6 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/envvar"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 )
 
@@ -69,13 +70,10 @@ func buildShellCommand(script string, args ...string) []string {
 	return append([]string{"sh", "-c", script, "sh"}, args...)
 }
 
-// escapeVariables keeps a node from expanding $(NAME) and $$.
-func escapeVariables(text string) string { return strings.ReplaceAll(text, "$", "$$") }
-
 func buildPod(image string, tools *api.ClassTools) corev1.PodSpec {
-	command := buildShellCommand(mainScript, tools.Load...)
+	command := buildShellCommand(mainScript, tools.Load...) // it waits for input, which only a load sends
 	for i, word := range command {
-		command[i] = escapeVariables(word)
+		command[i] = envvar.Escape(word)
 	}
 
 	return corev1.PodSpec{
@@ -93,7 +91,7 @@ func buildPod(image string, tools *api.ClassTools) corev1.PodSpec {
 			Name:    containerName,
 			Image:   image,
 			Command: command,
-			Env:     []corev1.EnvVar{{Name: "HOME", Value: "/tmp"}, {Name: "WRIT_CONFIRM", Value: escapeVariables(confirmScript)}},
+			Env:     []corev1.EnvVar{{Name: "HOME", Value: "/tmp"}, {Name: "WRIT_CONFIRM", Value: envvar.Escape(confirmScript)}},
 			Resources: corev1.ResourceRequirements{
 				Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("50m"), corev1.ResourceMemory: resource.MustParse("64Mi")},
 			},
@@ -119,7 +117,7 @@ func (s *session) runCommand(ctx context.Context, command []string, stdin io.Rea
 	case err == nil:
 	case errors.Is(ctx.Err(), context.Canceled):
 		err = errInterrupted
-	case log.String() != "" && strings.Contains(err.Error(), "exit code"):
+	case log.String() != "" && errors.As(err, new(*client.ExitError)):
 		err = errors.New(log.String()) // containerd's message quotes the whole script
 	case log.String() != "":
 		err = fmt.Errorf("%s (%w)", log.String(), err)

@@ -1,5 +1,5 @@
-// Package transfer implements writ dump and writ load. The tools of an instance's class run
-// in a temporary pod, and the data is streamed through exec.
+// Package transfer implements writ dump and writ load, and starts the client for writ exec.
+// The tools of an instance's class run in a temporary pod, and the data is streamed through exec.
 package transfer
 
 import (
@@ -25,6 +25,8 @@ const (
 	loginPatience    = 30 * time.Second
 	newLoginPatience = 150 * time.Second
 	cleanupTimeout   = time.Minute
+
+	verbExec = "exec"
 )
 
 // Options are the command line of writ dump or writ load.
@@ -73,7 +75,7 @@ type session struct {
 	result        Result
 }
 
-// prepareSession changes nothing in the cluster. verb is "dump" or "load".
+// prepareSession changes nothing in the cluster. verb is "dump", "load" or verbExec.
 func prepareSession(ctx context.Context, ui *terminal.Printer, site Site, verb string, o Options) (*session, error) {
 	p, e, c := site.Project, site.Rendered, site.Cluster
 	if err := c.DetectTarget(ctx); err != nil {
@@ -84,6 +86,10 @@ func prepareSession(ctx context.Context, ui *terminal.Printer, site Site, verb s
 	if err != nil {
 		return nil, p.Locate(err)
 	}
+	if err := found.requireTools(verb); err != nil {
+		return nil, err
+	}
+
 	image := cmp.Or(o.Image, found.image)
 	if image == "" {
 		return nil, fmt.Errorf("the image of instance %s is unknown; run 'writ apply' first, or name the tools' image with --image", o.Instance)
@@ -101,6 +107,15 @@ func prepareSession(ctx context.Context, ui *terminal.Printer, site Site, verb s
 	s.result = Result{Namespace: found.declared.Namespace, Instance: found.declared.Name, Server: g.DescribeProvider(), Image: image, File: o.File}
 	s.otherProvider, err = g.FindOtherProvider(ctx, found.declared.Name, found.consumers)
 	return s, err
+}
+
+// requireSameProvider refuses to choose between the server of the cluster and that of the project.
+func (s *session) requireSameProvider(verb string) error {
+	if s.otherProvider == "" {
+		return nil
+	}
+	return fmt.Errorf("for instance %s, the cluster uses %s, but the project names %s; "+
+		"to %[4]s the first, undo the change of provider in the project; to %[4]s the second, apply it", s.result.Instance, s.otherProvider, s.result.Server, verb)
 }
 
 // start returns when the tools can log in.
@@ -158,6 +173,6 @@ func (s *session) close(ctx context.Context) {
 	defer cancel()
 
 	if err := s.guest.Close(ctx); err != nil {
-		s.ui.Warnf("the tools' objects stay for some minutes, or until the next dump or load: %v", err)
+		s.ui.Warnf("the tools' objects stay for some minutes, or until the next dump, load or exec: %v", err)
 	}
 }

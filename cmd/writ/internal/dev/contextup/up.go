@@ -26,6 +26,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/forward"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/published"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/sideload"
+	"github.com/writ-dev/writ/cmd/writ/internal/dev/site"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/subset"
 	"github.com/writ-dev/writ/cmd/writ/internal/ui"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
@@ -201,14 +202,7 @@ func (s *session) unpinEnvironment(p *project.Project) {
 		}
 	}
 
-	for i := range p.File.Environments {
-		e := &p.File.Environments[i]
-		e.Target = ""
-		e.Context = ""
-		e.Server = ""
-		e.Platform = ""
-	}
-	p.File.Platform = "" // the nodes decide
+	site.Unpin(p)
 }
 
 // buildOptions lets the first apply delete any number of objects. Nobody confirms a later one,

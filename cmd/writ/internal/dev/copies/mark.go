@@ -107,6 +107,24 @@ func readMark(ctx context.Context, c api.Client, id Identity) (*Mark, error) {
 	return m, nil
 }
 
+// FindIdentity returns which copy a namespace holds. It returns nil if the namespace is no copy,
+// or if the user may not read it.
+func FindIdentity(ctx context.Context, c api.Client, name string) (*Identity, error) {
+	namespace, err := c.Get(ctx, api.Namespace.Key("", name))
+	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	m, err := parseMark(namespace)
+	if m == nil {
+		return nil, err
+	}
+	return &m.Identity, nil
+}
+
 const rightsHint = "copies need all rights on namespaces, and the role admin in theirs"
 
 func explainNamespaceError(verb string, id Identity, err error) error {

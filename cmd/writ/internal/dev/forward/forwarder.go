@@ -84,6 +84,15 @@ func (f *Forwarder) Update(ctx context.Context, ports []Port) (opened []string, 
 	return opened, errors.Join(failures...)
 }
 
+// FindLocalPort returns the port of 127.0.0.1 that leads to a port, or 0 if it is not forwarded.
+func (f *Forwarder) FindLocalPort(port Port) int {
+	p := f.proxies[port.key()]
+	if p == nil {
+		return 0
+	}
+	return p.listener.Addr().(*net.TCPAddr).Port
+}
+
 // Close closes all listeners and connections, and waits for their goroutines.
 func (f *Forwarder) Close() {
 	f.isClosed = true

@@ -60,7 +60,7 @@ func ListPublicPorts(documents []render.Document) (ports []Port, skipped []strin
 				continue
 			}
 
-			if reason := explainUnforwardable(service, servicePort); reason != "" {
+			if reason := ExplainUnforwardable(service, servicePort); reason != "" {
 				skipped = append(skipped, fmt.Sprintf("%s:%d is not forwarded: %s", service.Name, servicePort.Port, reason))
 				continue
 			}
@@ -112,8 +112,8 @@ func isTCP(port corev1.ServicePort) bool {
 	return port.Protocol == "" || port.Protocol == corev1.ProtocolTCP
 }
 
-// explainUnforwardable returns why a port cannot be forwarded, or "" if it can.
-func explainUnforwardable(service *corev1.Service, port corev1.ServicePort) string {
+// ExplainUnforwardable returns why a port cannot be forwarded, or "" if it can.
+func ExplainUnforwardable(service *corev1.Service, port corev1.ServicePort) string {
 	if !isTCP(port) {
 		return fmt.Sprintf("port forwarding does not support %s", port.Protocol)
 	}

@@ -39,7 +39,7 @@ func listTargets(ctx context.Context, c *client.Client, key portKey) ([]target, 
 	if !ok {
 		return nil, fmt.Errorf("the Service has no TCP port %d", key.port)
 	}
-	if reason := explainUnforwardable(service, servicePort); reason != "" {
+	if reason := ExplainUnforwardable(service, servicePort); reason != "" {
 		return nil, errors.New(reason)
 	}
 

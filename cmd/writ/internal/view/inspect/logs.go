@@ -20,7 +20,8 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-var errNoPods = errors.New("has no pods")
+// ErrNoPods means that a workload or a Service exists, but has no pods.
+var ErrNoPods = errors.New("has no pods")
 
 // parseLogTarget reads POD or KIND/NAME.
 func parseLogTarget(target string) (api.Kind, string, error) {
@@ -57,7 +58,7 @@ func FindPods(ctx context.Context, c api.Client, namespace, target string) ([]*c
 	}
 	owned, err := listPods(ctx, c, o)
 	if err == nil && len(owned) == 0 {
-		err = fmt.Errorf("%s %w", o.Key(), errNoPods)
+		err = fmt.Errorf("%s %w", o.Key(), ErrNoPods)
 	}
 	return owned, err
 }

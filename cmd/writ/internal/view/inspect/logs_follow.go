@@ -25,7 +25,7 @@ import (
 
 // followWorkload follows a workload and, if requested, its dependencies.
 func (p *logPrinter) followWorkload(ctx context.Context, key object.Key, q api.LogQuery) error {
-	if _, err := findLogSources(ctx, p.client, q); err != nil && !errors.Is(err, errNoPods) {
+	if _, err := findLogSources(ctx, p.client, q); err != nil && !errors.Is(err, ErrNoPods) {
 		return err
 	}
 

@@ -118,7 +118,7 @@ func (p *logPrinter) printTarget(ctx context.Context, q api.LogQuery) error {
 		return p.search(ctx, q)
 	}
 	sources, err := findLogSources(ctx, c, q)
-	if canSearch && (apierrors.IsNotFound(err) || errors.Is(err, errNoPods)) {
+	if canSearch && (apierrors.IsNotFound(err) || errors.Is(err, ErrNoPods)) {
 		p.hasNoPods = kind.Kind != api.Pod.Kind
 		return p.search(ctx, q)
 	} else if err != nil {

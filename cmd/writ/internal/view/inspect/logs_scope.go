@@ -66,17 +66,17 @@ func resolveName(ctx context.Context, c api.Client, r *LogRequest) (unknown, _ e
 	}
 
 	o, err := FindWorkload(ctx, c, r.Namespace, r.Target)
-	if errors.Is(err, errUnknownName) && r.FindProject != nil {
+	if errors.Is(err, ErrUnknownName) && r.FindProject != nil {
 		project, _ := r.FindProject(ctx) // the name is unknown either way
 		for _, namespace := range project.Namespaces {
-			if namespace != r.Namespace && errors.Is(err, errUnknownName) {
+			if namespace != r.Namespace && errors.Is(err, ErrUnknownName) {
 				o, err = FindWorkload(ctx, c, namespace, r.Target)
 			}
 		}
 	}
 
 	switch {
-	case errors.Is(err, errUnknownName):
+	case errors.Is(err, ErrUnknownName):
 		return err, nil
 	case apierrors.IsForbidden(err): // a search needs only the right to read logs
 		return nil, nil
@@ -169,7 +169,7 @@ func (p *logPrinter) searchWorkloads(ctx context.Context, q api.LogQuery, worklo
 		q.Namespace, q.Kind, q.Name = k.Namespace, k.Kind, k.Name
 		result, err := SearchLogs(ctx, p.client, q)
 		found.Merge(result)
-		if err != nil && !errors.Is(err, errNoPods) {
+		if err != nil && !errors.Is(err, ErrNoPods) {
 			found.Note(api.NoteMissingLogs(q.Since, "logs of %s are missing: %v", formatWorkload(k), err))
 		}
 	}

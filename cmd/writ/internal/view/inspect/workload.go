@@ -13,11 +13,10 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// The causes for which a bare name does not select a workload.
-var (
-	errUnknownName   = errors.New("not found")
-	errAmbiguousName = errors.New("is ambiguous")
-)
+// ErrUnknownName means that no pod or workload has a bare name.
+var ErrUnknownName = errors.New("not found")
+
+var errAmbiguousName = errors.New("is ambiguous")
 
 // FindWorkload returns the object that KIND/NAME names, or the pod or workload with a bare name.
 // A pod's exact name comes first. The error for an ambiguous or unknown name lists the choices.
@@ -54,7 +53,7 @@ func FindWorkload(ctx context.Context, c api.Client, namespace, target string) (
 	case hidden != nil:
 		return object.Object{}, hidden
 	}
-	return object.Object{}, fmt.Errorf("pod or workload %q %w in namespace %s; %s", name, errUnknownName, namespace, describeWorkloads(ctx, c, namespace))
+	return object.Object{}, fmt.Errorf("pod or workload %q %w in namespace %s; %s", name, ErrUnknownName, namespace, describeWorkloads(ctx, c, namespace))
 }
 
 func isAbsentOrHidden(err error) bool { return apierrors.IsNotFound(err) || apierrors.IsForbidden(err) }

@@ -1,5 +1,4 @@
-// Package mention finds the services that a workload's environment and arguments name.
-package mention
+package envvar
 
 import (
 	"regexp"
@@ -36,6 +35,12 @@ var (
 		"redis": 6379, "amqp": 5672, "mongodb": 27017, "nats": 4222, "mqtt": 1883, "smtp": 25, "ldap": 389,
 	}
 )
+
+// ListWords splits a value at the spaces, quotes and separators that no address has.
+func ListWords(text string) []string { return wordPattern.FindAllString(text, -1) }
+
+// IsNeverHost reports whether the value of a key only looks like a host, as that of IMAGE does.
+func IsNeverHost(key string) bool { return otherKey.MatchString(key) }
 
 // FindHosts returns the hosts in URLs, in HOST:PORT pairs, and after keys such as DB_HOST,
 // --host or host=. key is the name of the variable, or the preceding argument.

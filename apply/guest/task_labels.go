@@ -1,0 +1,140 @@
+package guest
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/cluster/admission"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/object"
+)
+
+// gateNeverReady is a readiness gate that nothing sets.
+const gateNeverReady = "writ-guest/never-ready"
+
+// neighbours are the objects of a namespace that give a pod access or traffic by its labels.
+type neighbours struct {
+	// policyKeys are the labels by which NetworkPolicies that Writ did not generate select pods.
+	policyKeys map[string]bool
+	services   []*corev1.Service
+	// areServicesUnknown says that the user may not list Services.
+	areServicesUnknown bool
+}
+
+func readNeighbours(ctx context.Context, c *client.Client, namespace string, warn func(string)) (neighbours, error) {
+	n := neighbours{policyKeys: map[string]bool{}}
+
+	policies, err := listDecoded[networkingv1.NetworkPolicy](ctx, c, api.NetworkPolicy, namespace, func(o object.Object) bool { return !lower.IsPolicy(o) })
+	if apierrors.IsForbidden(err) {
+		warn("you may not list NetworkPolicies, so the new pod lacks any access that your own policies give by the labels of the workload's selector")
+	} else if err != nil {
+		return n, err
+	}
+	for _, p := range policies {
+		n.addPolicyKeys(p)
+	}
+
+	n.services, err = listDecoded[corev1.Service](ctx, c, api.Service, namespace, func(object.Object) bool { return true })
+	n.areServicesUnknown = apierrors.IsForbidden(err)
+	if n.areServicesUnknown {
+		return n, nil
+	}
+	return n, err
+}
+
+func listDecoded[T any](ctx context.Context, c *client.Client, kind api.Kind, namespace string, isWanted func(object.Object) bool) (items []*T, _ error) {
+	list, err := c.List(ctx, kind, api.ListOptions{Namespace: namespace})
+	if err != nil {
+		return nil, err
+	}
+
+	for _, o := range list.Items {
+		if !isWanted(o) {
+			continue
+		}
+		item, err := api.Decode[T](o)
+		if err != nil {
+			return nil, err
+		}
+		items = append(items, item)
+	}
+	return items, nil
+}
+
+func (n neighbours) addPolicyKeys(p *networkingv1.NetworkPolicy) {
+	keys := listKeys(&p.Spec.PodSelector)
+	for _, rule := range p.Spec.Ingress {
+		for _, peer := range rule.From {
+			keys = append(keys, listKeys(peer.PodSelector)...)
+		}
+	}
+
+	for _, key := range keys {
+		n.policyKeys[key] = true
+	}
+}
+
+// listKeys returns the labels that a selector, which may be nil, refers to.
+func listKeys(selector *metav1.LabelSelector) []string {
+	if selector == nil {
+		return nil
+	}
+
+	keys := slices.Collect(maps.Keys(selector.MatchLabels))
+	for _, e := range selector.MatchExpressions {
+		keys = append(keys, e.Key)
+	}
+	return keys
+}
+
+// selectLabels returns the labels of a task's pod. It lacks the labels of the workload's selector,
+// so that no budget, autoscaler or monitor counts it as a replica, unless they give it access.
+func (n neighbours) selectLabels(workload object.Object, all map[string]string) labels.Set {
+	counted := listKeys(api.WorkloadSelector(workload))
+
+	kept := labels.Set{}
+	for key, value := range all {
+		_, isOfJob := api.JobLabels("", "")[key]
+		isOfJob = isOfJob || key == batchv1.JobCompletionIndexAnnotation
+		if !isOfJob && key != api.LabelAdopted && (n.policyKeys[key] || !slices.Contains(counted, key)) {
+			kept[key] = value
+		}
+	}
+	return kept
+}
+
+// withholdTraffic keeps a pod out of the endpoints of every Service that selects it.
+func (n neighbours) withholdTraffic(template *corev1.PodTemplateSpec) error {
+	isSelected := n.areServicesUnknown
+	for _, s := range n.services {
+		if len(s.Spec.Selector) == 0 || !labels.SelectorFromSet(s.Spec.Selector).Matches(labels.Set(template.Labels)) {
+			continue
+		}
+		if s.Spec.PublishNotReadyAddresses {
+			return fmt.Errorf("Service %s would send traffic to the new pod, because it selects the pod's labels and publishes addresses that are not ready; use a running pod instead", s.Name)
+		}
+		isSelected = true
+	}
+
+	if isSelected {
+		template.Spec.ReadinessGates = []corev1.PodReadinessGate{{ConditionType: gateNeverReady}}
+	}
+	return nil
+}
+
+// isSetByCluster reports whether an annotation of a pod or its template must not be copied.
+func isSetByCluster(key string) bool {
+	return admission.IsReservedKey(key) || strings.HasPrefix(key, "prometheus.io/")
+}

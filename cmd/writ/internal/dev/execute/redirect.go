@@ -1,0 +1,148 @@
+package execute
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/writ-dev/writ/cluster/envvar"
+)
+
+const (
+	loopback      = "127.0.0.1"
+	clusterSuffix = ".svc.cluster.local"
+)
+
+// route is a port of a Service, and the port of loopback that leads to it.
+type route struct {
+	namespace, service string
+	port, local        int
+}
+
+// routes are the forwarded ports of a workload in namespace.
+type routes struct {
+	namespace string
+	list      []route
+}
+
+// portSetting matches a port in a connection string, such as "host=db port=5432".
+var portSetting = regexp.MustCompile(`(?i)\bport\s*[=:]\s*([0-9]+)`)
+
+// redirect replaces each address of a forwarded Service in values, which are variables or the entries
+// of a binding. A host is replaced only together with its port, since another server may listen on the
+// old port of this machine. redirect returns the names of the values in which a host had to stay.
+func (r routes) redirect(values map[string]string) (unchanged []string) {
+	original := maps.Clone(values)
+	for _, name := range slices.Sorted(maps.Keys(original)) {
+		key := name
+		if strings.HasSuffix(original[name], clusterSuffix) {
+			key = "host" // whatever the name, this is a host
+		}
+
+		var beside []route
+		for _, h := range slices.Backward(envvar.FindHosts(key, original[name])) {
+			candidates := r.findRoutes(h.Name)
+			switch {
+			case len(candidates) == 0:
+			case h.Port != 0:
+				values[name] = redirectAddress(values[name], h, candidates)
+			case hasPortSetting(original[name], candidates):
+				values[name] = values[name][:h.Start] + loopback + values[name][h.End:]
+				beside = append(beside, candidates...)
+			case redirectPortVariable(values, original, name, candidates):
+				values[name] = values[name][:h.Start] + loopback + values[name][h.End:]
+			default:
+				unchanged = append(unchanged, name)
+			}
+		}
+
+		if len(beside) > 0 {
+			values[name] = redirectPortSettings(values[name], beside)
+		}
+	}
+	return slices.Compact(unchanged)
+}
+
+// findRoutes returns the routes of the Service that a pod would resolve a host name to.
+func (r routes) findRoutes(host string) (found []route) {
+	host = strings.TrimSuffix(host, ".")
+	for _, next := range r.list {
+		qualified := next.service + "." + next.namespace
+		isShort := host == next.service && next.namespace == r.namespace
+		if isShort || host == qualified || host == qualified+".svc" || host == qualified+clusterSuffix {
+			found = append(found, next)
+		}
+	}
+	return found
+}
+
+func findByPort(candidates []route, port string) (route, bool) {
+	i := slices.IndexFunc(candidates, func(r route) bool { return strconv.Itoa(r.port) == port })
+	if i < 0 {
+		return route{}, false
+	}
+	return candidates[i], true
+}
+
+// redirectAddress replaces a host whose port is written after it, or follows from a URL's scheme.
+func redirectAddress(text string, h envvar.Host, candidates []route) string {
+	r, isForwarded := findByPort(candidates, strconv.Itoa(h.Port))
+	if !isForwarded {
+		return text
+	}
+
+	rest := text[h.End:]
+	if after, hasPort := strings.CutPrefix(rest, ":"); hasPort {
+		rest = strings.TrimLeft(after, "0123456789")
+	}
+	return text[:h.Start] + loopback + ":" + strconv.Itoa(r.local) + rest
+}
+
+func hasPortSetting(text string, candidates []route) bool {
+	return slices.ContainsFunc(portSetting.FindAllStringSubmatch(text, -1), func(match []string) bool {
+		_, isForwarded := findByPort(candidates, match[1])
+		return isForwarded
+	})
+}
+
+func redirectPortSettings(text string, candidates []route) string {
+	return portSetting.ReplaceAllStringFunc(text, func(setting string) string {
+		port := portSetting.FindStringSubmatch(setting)[1]
+		if r, isForwarded := findByPort(candidates, port); isForwarded {
+			return strings.TrimSuffix(setting, port) + strconv.Itoa(r.local)
+		}
+		return setting
+	})
+}
+
+// redirectPortVariable changes the port that belongs to the variable host: DB_PORT for DB_HOST.
+// Without such a variable, it succeeds only if no port of the Service has moved.
+func redirectPortVariable(values, original map[string]string, host string, candidates []route) bool {
+	stem := findStem(host)
+	isFound := false
+	for name, value := range original {
+		r, isForwarded := findByPort(candidates, value)
+		if isForwarded && strings.HasSuffix(strings.ToUpper(name), "PORT") && findStem(name) == stem {
+			values[name] = strconv.Itoa(r.local)
+			isFound = true
+		}
+	}
+	return isFound || !slices.ContainsFunc(candidates, func(r route) bool { return r.local != r.port })
+}
+
+// findStem returns the name of a variable without the word that says host or port.
+func findStem(name string) string {
+	name = strings.ToUpper(name)
+	for _, word := range []string{"HOSTNAME", "HOST", "PORT"} {
+		if stem, hasWord := strings.CutSuffix(name, word); hasWord {
+			return strings.TrimRight(stem, "_.-")
+		}
+	}
+
+	if i := strings.LastIndex(name, "_"); i > 0 {
+		return strings.TrimRight(name[:i], "_")
+	}
+	return name
+}
