@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"regexp"
 	"strings"
 	"syscall"
 	"time"
@@ -93,11 +94,11 @@ func sendSizes(ctx context.Context, terminal int, sizes chan<- client.TerminalSi
 	}
 }
 
-// isMissingProgram reports whether a runtime could not find a command. Runtimes say so only in text.
-func isMissingProgram(err error) bool {
-	text := err.Error()
-	return strings.Contains(text, "executable file not found") || (strings.Contains(text, "exec") && strings.Contains(text, "no such file or directory"))
-}
+// missingProgram matches what Writ's runtimes, runc and crun say of an absent command. The
+// protocol has no code for it.
+var missingProgram = regexp.MustCompile(`not found in (the container's |\$)PATH|no such file in the image|(exec:|run) .*: stat .*: no such file or directory`)
+
+func isMissingProgram(err error) bool { return missingProgram.MatchString(err.Error()) }
 
 func (s *session) reportMissingProgram(program string) error {
 	hint := "use --local to run a program of this machine"
