@@ -20,11 +20,22 @@ import (
 // FormatTarget returns Target for display, followed by the backend, its port and the
 // protocol if they are set.
 func (a Access) FormatTarget() string {
+	if a.IsAnyPublicHost() {
+		_, port, _ := strings.Cut(a.Target, ":")
+		return "ANY PUBLIC HOST on " + strings.TrimSuffix(cmp.Or(port, "all ports")+"/"+a.Protocol, "/")
+	}
+
 	text := a.Target
 	if a.Backend != "" {
 		text += fmt.Sprintf(" at %s:%d", a.Backend, a.Port)
 	}
 	return strings.TrimSuffix(text+"/"+a.Protocol, "/")
+}
+
+// IsAnyPublicHost reports whether Target stands for every public host, as "*:443" does.
+func (a Access) IsAnyPublicHost() bool {
+	host, _, _ := strings.Cut(a.Target, ":")
+	return host == api.AnyPublicHost
 }
 
 // FormatConsumer returns Namespace and Consumer for display.
@@ -291,6 +302,8 @@ func (c *accessComparison) describe(d access.Difference) Access {
 	case d.External != "" && !d.IsAPI():
 		if a.Target = d.External; d.Port != 0 {
 			a.Target = api.FormatDestination(d.External, d.Port, d.Protocol)
+		} else if d.Protocol != "TCP" {
+			a.Protocol = d.Protocol
 		}
 	default:
 		a.Target = strings.TrimSuffix(d.Service.Namespace+"/"+d.Service.Name+":"+port, ":")

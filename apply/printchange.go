@@ -127,10 +127,18 @@ func (p *Plan) printAccess(out *printer) {
 	if len(opened)+len(p.Opened)+len(p.Closed) > 0 || summary != "" {
 		out.line("", "access:")
 	}
+	for _, a := range p.Opened {
+		if a.IsAnyPublicHost() {
+			out.line(yellow, "  + %s%s", a.DescribeOpened(), at(a.Pos))
+		}
+	}
 	for _, text := range opened {
 		out.line(yellow, "  ! %s", text)
 	}
 	for _, a := range p.Opened {
+		if a.IsAnyPublicHost() {
+			continue
+		}
 		if a.Blocked != "" {
 			out.line(yellow, "  ! %s%s", a.DescribeOpened(), at(a.Pos))
 		} else {

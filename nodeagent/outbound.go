@@ -23,7 +23,7 @@ func (a *agent) findAPIAddress() string {
 func groupExternalGrants(grants []*api.Grant, pods tenants, networks api.Networks) map[netip.Addr]egress.Pod {
 	out := map[netip.Addr]egress.Pod{}
 	for _, g := range grants {
-		if len(g.Spec.External) == 0 {
+		if len(g.Spec.ListExternal()) == 0 {
 			continue
 		}
 		for _, f := range g.Spec.From {
@@ -46,6 +46,10 @@ func (a *agent) reportOutbound(r egress.Report) {
 	case api.ReasonObserved:
 		a.reportObserved(p, r.Target, 1)
 	case api.ReasonUndeclared:
+		if r.NotPublic != "" {
+			a.reportNonPublic(p, r)
+			return
+		}
 		a.reportUndeclared(p, r.Target, r.Detail, 1)
 	case api.ReasonClosed:
 		a.reportClosed(p, r.Target, r.Detail, r.ClosedBy, 1)
@@ -57,14 +61,21 @@ func (a *agent) reportOutbound(r egress.Report) {
 // countExternal reports the traffic of a grant's external targets.
 func (a *agent) countExternal(g *api.GrantSpec) []api.AccessCount {
 	var out []api.AccessCount
-	for _, t := range g.External {
+	for _, t := range g.ListExternal() {
 		for _, destination := range t.Destinations() {
 			c := api.AccessCount{Namespace: g.ConsumerNamespace, Consumer: g.Consumer, Declared: true, External: true, Target: destination}
 			if g.ClusterIP == api.APIServiceIP {
 				c.Target = fmt.Sprintf("%s/%s:%d", g.ServiceNamespace, g.ServiceName, api.APIServicePort)
 			}
-			c.Connections, c.Bytes = a.plane.Traffic(g.DependencyUID, destination)
+			total, hosts := a.plane.Traffic(g.DependencyUID, destination)
+			c.Connections, c.Bytes = total.Connections, total.Bytes
 			out = append(out, c)
+
+			c.Via, c.Declared = destination, false
+			for host, traffic := range hosts {
+				c.Target, c.Connections, c.Bytes = host, traffic.Connections, traffic.Bytes
+				out = append(out, c)
+			}
 		}
 	}
 	return out

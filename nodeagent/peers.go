@@ -36,7 +36,11 @@ type peerTable struct {
 }
 
 // topology is the other nodes, by whether the tunnel reaches them.
-type topology struct{ connected, unreachable []network.Peer }
+type topology struct {
+	connected, unreachable []network.Peer
+	// machines are the addresses of all nodes and servers, including this node.
+	machines []netip.Addr
+}
 
 func (t *peerTable) run(ctx context.Context) error {
 	tick := time.NewTicker(tunnelRepair)
@@ -66,9 +70,9 @@ func (t *peerTable) connectPeers(repair bool) {
 		return
 	}
 	self := nodes[i]
+	next := topology{machines: t.a.listMachines(nodes)}
 	nodes = slices.Delete(nodes, i, i+1)
 	slices.SortFunc(nodes, func(a, b *corev1.Node) int { return strings.Compare(a.Name, b.Name) })
-	var next topology
 	for _, n := range nodes {
 		peer := readPeer(n)
 		err := peer.CheckReachable(t.a.fabric.TunnelEndpoint())
@@ -80,7 +84,8 @@ func (t *peerTable) connectPeers(repair bool) {
 		}
 	}
 	was := t.current.Load()
-	same := was != nil && slices.Equal(was.connected, next.connected) && slices.Equal(was.unreachable, next.unreachable)
+	same := was != nil && slices.Equal(was.connected, next.connected) && slices.Equal(was.unreachable, next.unreachable) &&
+		slices.Equal(was.machines, next.machines)
 	if same && !repair {
 		return
 	}
@@ -90,7 +95,7 @@ func (t *peerTable) connectPeers(repair bool) {
 		return
 	}
 	if err != nil {
-		next = topology{unreachable: slices.Concat(next.connected, next.unreachable)}
+		next = topology{unreachable: slices.Concat(next.connected, next.unreachable), machines: next.machines}
 	}
 	t.current.Store(&next)
 	t.a.programs.poke()

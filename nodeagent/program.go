@@ -140,6 +140,7 @@ func (p *programmer) once() error {
 		return err
 	}
 	access := dataplane.Access{Pods: groupExternalGrants(grants, pods, p.a.networks), Views: views}
+	p.a.limitPublicHosts(&access, nodes.machines)
 	backends := dataplane.Backends{Ports: p.a.services.listBackends(p.a.publisher.ingresses.all()), Silent: silent, Lost: p.a.peers.listLost()}
 	if err := p.a.plane.Program(access, backends, p.a.findAPIAddress()); err != nil {
 		return err

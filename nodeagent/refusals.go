@@ -62,7 +62,8 @@ func (a *agent) reportLookup(p *corev1.Pod, r dns.Refusal) {
 		g := &grant.Spec
 		isAlias := g.ServiceNamespace == namespace && g.ServiceName == service
 		declared := slices.ContainsFunc(g.External, func(t api.ExternalTarget) bool { return isAlias || target == r.Name && t.MatchesHost(r.Name) })
-		if declared && g.Dependency != "" && grantedTo(g, r.From, string(p.UID)) {
+		isPublicHost := !r.InCluster && slices.ContainsFunc(g.Public, func(t api.ExternalTarget) bool { return t.MatchesHost(r.Name) })
+		if (declared || isPublicHost) && g.Dependency != "" && grantedTo(g, r.From, string(p.UID)) {
 			return
 		}
 	}

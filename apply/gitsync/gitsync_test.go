@@ -193,8 +193,16 @@ metadata: {name: web-store}
 spec:
   consumer: {kind: Deployment, name: web}
   target: {service: {namespace: default, name: store, ports: ["6379"]}}
+---
+apiVersion: writ.dev/v1alpha1
+kind: Dependency
+metadata: {name: web-internet}
+spec:
+  consumer: {kind: Deployment, name: web}
+  target: {external: {host: "*", ports: [443]}}
 `)
 	s = w.sync("shop", unchanged)
+	wantReady(t, s, false, "ApprovalNeeded", "opens access: default/Deployment/web may reach ANY PUBLIC HOST on 443")
 	wantReady(t, s, false, "ApprovalNeeded", "opens access: default/Deployment/web may reach default/store:6379")
 	if s.Status.Pending == nil {
 		t.FailNow()

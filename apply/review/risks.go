@@ -222,7 +222,7 @@ func (r *Review) listSections() []section {
 		{titleUnresolved, r.formatUnresolved()},
 		{"New RBAC rights", r.formatRisks("+ ", NewRights)},
 		{"Settings", r.formatSettings()},
-		{"Access", append(r.formatRisks("+ ", OpenedAccess), r.accessLines()...)},
+		{"Access", r.accessLines()},
 		{"Pinned images", r.formatPins()},
 		{"Provisioning", r.formatClosures()},
 		{"Hook stages", r.formatHooks()},

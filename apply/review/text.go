@@ -102,8 +102,10 @@ func (e Environment) where() string {
 	return " (only in " + e.Only + ")"
 }
 
+// accessLines puts access to any public host first.
 func (r *Review) accessLines() []string {
-	var out []string
+	var public []string
+	out := r.formatRisks("+ ", OpenedAccess)
 	line := func(mark string, a Access, text string) string {
 		environment := ""
 		if a.Environment != "" {
@@ -119,8 +121,13 @@ func (r *Review) accessLines() []string {
 		if a.Blocked != "" {
 			mark = "!"
 		}
-		out = append(out, line(mark, a, a.DescribeOpened()))
+		if a.IsAnyPublicHost() {
+			public = append(public, line(mark, a, a.DescribeOpened()))
+		} else {
+			out = append(out, line(mark, a, a.DescribeOpened()))
+		}
 	}
+	out = append(public, out...)
 	for _, a := range r.Closed {
 		out = append(out, line("-", a, a.FormatConsumer()+" may no longer reach "+a.FormatTarget()))
 	}

@@ -97,7 +97,7 @@ func (o *Outlook) ListConnections(e Edge) []Connection {
 			return o.listRefused(base, e, &d)
 		}
 	}
-	to := Destination{External: g.External}
+	to := Destination{External: g.ListExternal()}
 	if g.ServiceName != "" {
 		to.Key = api.Service.Key(g.ServiceNamespace, g.ServiceName)
 		if to.Service = Find[corev1.Service](o.r.s, to.Key); to.Service != nil && len(g.Ports) > 0 {

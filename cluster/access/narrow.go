@@ -16,7 +16,7 @@ func (r *resolver) narrow(g *api.GrantSpec) {
 	if len(r.restrictions(g.ServiceNamespace)) == 0 && len(r.restrictions(g.ConsumerNamespace)) == 0 {
 		return
 	}
-	if len(g.External) > 0 {
+	if len(g.ListExternal()) > 0 {
 		r.limitEgress(g)
 		return
 	}

@@ -154,6 +154,11 @@ func (c Connection) includes(observed api.ObservedConnection) bool {
 	}
 
 	if c.External != "" {
+		if c.External == api.AnyPublicHost && len(listObservedAddresses(observed)) > 0 {
+			possibly, _ := c.matchAddresses(observed) // the address decides, whatever name led to it
+			return possibly
+		}
+
 		hasPort := c.Port == 0 || c.Port == observed.Port
 		return hasPort && (api.ExternalTarget{Host: c.External}).MatchesHost(observed.Peer.Host)
 	}

@@ -36,6 +36,10 @@ func (c Connection) matchAddresses(observed api.ObservedConnection) (possibly, c
 		return false, true
 	}
 
+	if c.External == api.AnyPublicHost {
+		return slices.ContainsFunc(listObservedAddresses(observed), api.ExternalTarget{Host: c.External}.MatchesAddress), true
+	}
+
 	prefix, err := netip.ParsePrefix(c.External)
 	if err != nil {
 		return observed.Peer.Address != "", false

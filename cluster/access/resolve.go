@@ -180,6 +180,8 @@ func (r *resolver) declared(o object.Object, d *api.Dependency, from []api.Grant
 		e.Spec.ServiceNamespace, e.Spec.ServiceName = cmp.Or(t.Namespace, o.Namespace()), t.Name
 		r.followAlias(&e.Spec)
 		missing = r.target(&e.Spec, t.Ports, nil)
+	} else if t := d.Spec.Target.External; t != nil && t.Host == api.AnyPublicHost {
+		e.Spec.Public = ExternalTargets(r.s, d)
 	} else {
 		e.Spec.External = ExternalTargets(r.s, d)
 	}
@@ -211,7 +213,7 @@ func (r *resolver) judge(e *Edge, d *api.Dependency, missing []string) {
 		e.Message = fmt.Sprintf("%s %s/%s does not exist", d.Spec.Consumer.Kind, e.Spec.ConsumerNamespace, d.Spec.Consumer.Name)
 	case e.Unbound:
 		e.Phase, e.Reason, e.Message = Pending, ReasonNotBound, "waiting for "+service+" to learn the new credentials"
-	case len(e.Spec.External) > 0 && len(missing) == 0:
+	case len(e.Spec.ListExternal()) > 0 && len(missing) == 0:
 		e.Phase, e.Reason, e.Message = Ready, ReasonExternal, "access is granted; the destination is not probed"
 	case getService(r.s, e.Spec.ServiceNamespace, e.Spec.ServiceName) == nil:
 		e.Phase, e.Reason = Pending, ReasonServiceMissing

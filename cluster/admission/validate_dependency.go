@@ -69,8 +69,11 @@ func (p *problems) validateExternalTarget(t *api.ExternalTarget) {
 		p.validateExternalCIDR(at+".cidr", t.CIDR)
 	}
 	p.oneOf(at+".protocol", t.Protocol, "TCP", "UDP")
-	if len(t.Ports) == 0 {
+	if len(t.Ports) == 0 && !t.AllPorts {
 		p.required(at+".ports", "list the ports, such as [443]")
+	}
+	if len(t.Ports) > 0 && t.AllPorts {
+		p.add(api.CodeInvalid, at+".allPorts", "remove one of them", "must not be set together with ports")
 	}
 	seen := map[int32]bool{}
 	for i, port := range t.Ports {
@@ -87,8 +90,9 @@ func (p *problems) validateExternalHost(at, host string) {
 	switch _, err := netip.ParseAddr(host); {
 	case err == nil:
 		p.add(api.CodeInvalid, at, "use cidr instead of host", "%q is an IP address", host)
-	case host == "*" || wildcard && !strings.Contains(domain, "."):
-		p.add(api.CodeExternal, at, "name a domain, as in *.example.com", "%q covers a whole top-level domain", host)
+	case host == api.AnyPublicHost:
+	case wildcard && !strings.Contains(domain, "."):
+		p.add(api.CodeExternal, at, `name a domain, as in *.example.com, or use "*" for any public host`, "%q covers a whole top-level domain", host)
 	case len(validation.IsDNS1123Subdomain(domain)) > 0:
 		p.add(api.CodeInvalid, at, "use a lower-case name without scheme, port or path, such as api.example.com", "%q is not a host name", host)
 	case api.IsClusterName(host):

@@ -209,6 +209,8 @@ func TestValidate(t *testing.T) {
 		{"external host and CIDR", aDependency, `spec: {target: {service: null, external: {host: a.example, cidr: 192.0.2.0/24, ports: [1]}}}`, []string{api.CodeInvalid + " .spec.target.external"}},
 		{"external URL", aDependency, `spec: {target: {service: null, external: {host: "https://a.example", ports: [1]}}}`, []string{api.CodeInvalid + " .spec.target.external.host"}},
 		{"external address as host", aDependency, `spec: {target: {service: null, external: {host: 192.0.2.1, ports: [1]}}}`, []string{api.CodeInvalid + " .spec.target.external.host"}},
+		{"any public host", aDependency, `spec: {target: {service: null, external: {host: "*", allPorts: true}}}`, nil},
+		{"all ports and some", aDependency, `spec: {target: {service: null, external: {host: "*", allPorts: true, ports: [1]}}}`, []string{api.CodeInvalid + " .spec.target.external.allPorts"}},
 		{"external top-level domain", aDependency, `spec: {target: {service: null, external: {host: "*.com", ports: [1]}}}`, []string{"DEP009 .spec.target.external.host"}},
 		{"external cluster name", aDependency, `spec: {target: {service: null, external: {host: db.shop.svc, ports: [1]}}}`, []string{"DEP009 .spec.target.external.host"}},
 		{"external metadata", aDependency, `spec: {target: {service: null, external: {cidr: 169.254.169.254/32, ports: [80]}}}`, []string{"DEP009 .spec.target.external.cidr"}},

@@ -42,6 +42,10 @@ func (t Traffic) Add(other Traffic) Traffic {
 	return t
 }
 
+// OtherHosts is the Target of the [AccessCount] for the hosts that a node had no room
+// to count separately.
+const OtherHosts = "other hosts"
+
 // AccessCount is the traffic of one granted access, as counted on the consumer's node.
 type AccessCount struct {
 	// Namespace is the namespace of the consumer.
@@ -51,7 +55,11 @@ type AccessCount struct {
 	// Target is "namespace/service:port". For external access it may be a result of
 	// FormatDestination.
 	Target string `json:"target"`
-	// Declared is false for a workload's implicit use of its own Services.
+	// Via is set if Target is a host or an address that was reached through a Dependency
+	// on any public host. It is the Target of the count that includes this one, such as
+	// "*:443".
+	Via string `json:"via,omitempty"`
+	// Declared is false for a workload's implicit use of its own Services, and if Via is set.
 	Declared bool `json:"declared"`
 	// Packets counts the packets, unless External is set.
 	Packets uint64 `json:"packets"`

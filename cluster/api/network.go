@@ -35,21 +35,29 @@ const (
 // ExternalTarget is a destination outside the cluster. Exactly one of host and cidr
 // must be set.
 type ExternalTarget struct {
-	// Host is a lower-case DNS name, or a wildcard such as "*.example.com" for all
-	// names below a domain. It is mutually exclusive with cidr.
+	// Host is a lower-case DNS name, a wildcard such as "*.example.com" for all names
+	// below a domain, or "*" for any public host. It is mutually exclusive with cidr.
 	Host string `json:"host,omitempty"`
 	// CIDR is an IPv4 range such as 192.0.2.0/24. It is mutually exclusive with host.
 	CIDR string `json:"cidr,omitempty"`
 	// Ports lists the destination ports, from 1 to 65535. A Dependency must list at
-	// least one.
+	// least one, or set allPorts.
 	Ports []int32 `json:"ports,omitempty"`
+	// AllPorts allows every port of the protocol. It is mutually exclusive with ports.
+	AllPorts bool `json:"allPorts,omitempty"`
 	// Protocol is TCP (the default) or UDP.
 	Protocol string `json:"protocol,omitempty"`
 }
 
 // Destinations returns the result of [FormatDestination] for each port, or only the
-// host or CIDR if there are no ports.
+// host or CIDR if there are no ports. With AllPorts, the port is "*".
 func (t ExternalTarget) Destinations() []string {
+	if t.AllPorts && t.Protocol == "UDP" {
+		return []string{t.Host + t.CIDR + ":*/UDP"}
+	}
+	if t.AllPorts {
+		return []string{t.Host + t.CIDR + ":*"}
+	}
 	if len(t.Ports) == 0 {
 		return []string{t.Host + t.CIDR}
 	}
@@ -70,12 +78,24 @@ func FormatDestination(address string, port int32, protocol string) string {
 }
 
 // MatchesHost reports whether the target covers a lower-case DNS name. The host
-// "*", which only Grants have, covers every name that contains a dot.
+// "*" covers every name that contains a dot.
 func (t ExternalTarget) MatchesHost(name string) bool {
 	if suffix, ok := strings.CutPrefix(t.Host, "*"); ok {
 		return strings.HasSuffix(name, suffix) && strings.Contains(name, ".") && !IsClusterName(name)
 	}
 	return name != "" && t.Host == name
+}
+
+// MatchesAddress reports whether the target covers an address, as far as that is known
+// without a cluster's own addresses and without resolving a name.
+func (t ExternalTarget) MatchesAddress(address netip.Addr) bool {
+	if t.Host == AnyPublicHost {
+		_, isNonPublic := Networks{}.FindNonPublic(address, nil)
+		return !isNonPublic
+	}
+
+	prefix, err := netip.ParsePrefix(t.CIDR)
+	return err == nil && prefix.Contains(address)
 }
 
 // IsClusterName reports whether a DNS name is in the cluster's own domain.

@@ -76,6 +76,9 @@ const (
 	AnnotationFrom = "writ.dev/from"
 	// AnnotationTo is the target, as "namespace/service:port", on such an Event.
 	AnnotationTo = "writ.dev/to"
+	// AnnotationNotPublic on such an Event says why the workload's Dependency on any
+	// public host does not cover the target.
+	AnnotationNotPublic = "writ.dev/not-public"
 	// ReasonUndeclared is the reason of the Event that records denied access to an
 	// undeclared target.
 	ReasonUndeclared = "UndeclaredAccess"
@@ -286,6 +289,10 @@ type GrantSpec struct {
 	// External lists destinations outside the pod network. An entry without ports allows
 	// all ports.
 	External []ExternalTarget `json:"external,omitempty"`
+	// Public lists the destinations whose host is "*", for any public host. An agent
+	// that predates the field ignores it, and so allows nothing. In external, such an
+	// agent would take that host to include private addresses.
+	Public []ExternalTarget `json:"public,omitempty"`
 	// Limits lists the restrictions that NetworkPolicies place on the external
 	// destinations.
 	Limits []EgressLimit `json:"limits,omitempty"`
@@ -298,6 +305,14 @@ type GrantSpec struct {
 	// Nodes lists the sorted names of the nodes that run pods of the consumer or the
 	// target.
 	Nodes []string `json:"nodes,omitempty"`
+}
+
+// ListExternal returns all destinations outside the pod network: External, then Public.
+func (g *GrantSpec) ListExternal() []ExternalTarget {
+	if len(g.Public) == 0 {
+		return g.External
+	}
+	return slices.Concat(g.External, g.Public)
 }
 
 // Concerns reports whether the named node needs the Grant. A Grant that has pods but

@@ -85,7 +85,8 @@ func (s *Server) answer(from netip.Addr, q *dns.Msg) *dns.Msg {
 }
 
 func (s *Server) refuseName(r *dns.Msg, from netip.Addr, name string, z *zone) *dns.Msg {
-	s.count(from, asked(name, z.namespace))
+	name = asked(name, z.namespace)
+	s.count(from, name, s.isInCluster(name, z.namespace))
 	return refuse(r)
 }
 

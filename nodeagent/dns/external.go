@@ -27,6 +27,9 @@ type ExternalName struct {
 	Host string
 	// Service is "namespace/name" if the pod asked for an ExternalName Service.
 	Service string
+	// InCluster says that Host is also a short name of a Service in the cluster, such as
+	// "store.shop", or of a pod or port of one.
+	InCluster bool `json:",omitempty"`
 }
 
 // Query returns the name to give to the host's resolver. The host's search
@@ -57,12 +60,27 @@ func (s *Server) findExternal(from netip.Addr, z *zone, name string) (ExternalNa
 	// Resolvers stop searching at REFUSED, so the name is also accepted with a
 	// search domain after it.
 	n := ExternalName{Host: asked(name, z.namespace)}
+	n.InCluster = s.isInCluster(n.Host, z.namespace)
 	if service := z.find(name); service != nil {
 		n = ExternalName{Host: service.ExternalName, Service: service.Namespace + "/" + service.Name}
 	} else if n.Host != name && name != n.Host+"."+SearchList(z.namespace)[0] {
 		return ExternalName{}, false // the full name of a Service in another namespace
 	}
 	return n, n.Host != "" && s.external.Authorize(from, n)
+}
+
+// SetClusterServices names the Services of the cluster, for [ExternalName.InCluster].
+// It lets no pod resolve them.
+func (s *Server) SetClusterServices(services []Service) {
+	s.cluster.Store(newZone(View{Services: services}))
+}
+
+// isInCluster reports whether a pod in a namespace could resolve a name if it declared
+// every Service.
+func (s *Server) isInCluster(name, namespace string) bool {
+	all := zone{namespace: namespace, services: s.cluster.Load().services}
+	withPort, _ := all.findPort(name)
+	return withPort != nil || all.find(name) != nil
 }
 
 // answerExternal fills in the reply to a query for an authorized name.

@@ -83,3 +83,16 @@ func TestReverseLookupStaysInCluster(t *testing.T) {
 		t.Errorf("got %q, want the name of the Service", got)
 	}
 }
+
+func TestShortNamesOfServicesAreInCluster(t *testing.T) {
+	s := New(Options{External: anyDomain{}})
+	s.SetClusterServices([]Service{{Namespace: "bank", Name: "ledger", IP: addr("10.96.0.9")}, {Namespace: "shop", Name: "peers"}})
+	for name, want := range map[string]bool{
+		"ledger.bank": true, "ledger.bank.shop.svc.cluster.local": true, "_sql._tcp.ledger.bank": true, "web-0.peers": true, "web-0.peers.shop": true,
+		"other.bank": false, "www.ledger.bank": false, "feed.example": false,
+	} {
+		if got, _ := s.findExternal(addr("10.64.0.2"), newZone(View{Namespace: "shop"}), name); got.InCluster != want {
+			t.Errorf("%s is in the cluster: %v, want %v", name, got.InCluster, want)
+		}
+	}
+}

@@ -58,6 +58,8 @@ type Refusal struct {
 	Name string
 	// Attempts counts lookups, not the queries each of them makes.
 	Attempts uint64
+	// InCluster is as in ExternalName.
+	InCluster bool `json:",omitempty"`
 }
 
 // Server answers DNS queries. It is safe for concurrent use.
@@ -73,6 +75,8 @@ type Server struct {
 	drain chan struct{}
 	// views is replaced as a whole and never changed.
 	views atomic.Pointer[map[netip.Addr]*zone]
+	// cluster has the Services of SetClusterServices.
+	cluster atomic.Pointer[zone]
 
 	mu      sync.Mutex
 	refused map[refusedName]*attempts
@@ -84,8 +88,9 @@ type refusedName struct {
 }
 
 type attempts struct {
-	count uint64
-	since time.Time
+	count     uint64
+	since     time.Time
+	inCluster bool
 }
 
 // New makes a server in which nobody can resolve anything.
@@ -101,6 +106,7 @@ func New(o Options) *Server {
 		s.now = time.Now
 	}
 	s.views.Store(&map[netip.Addr]*zone{})
+	s.SetClusterServices(nil)
 	return s
 }
 
@@ -164,7 +170,7 @@ func (s *Server) Refused() []Refusal {
 	var list []Refusal
 	for k, a := range s.refused {
 		if a.count > 0 {
-			list = append(list, Refusal{From: k.from, Name: k.name, Attempts: a.count})
+			list = append(list, Refusal{From: k.from, Name: k.name, Attempts: a.count, InCluster: a.inCluster})
 			a.count = 0
 		}
 		if s.now().Sub(a.since) > attemptWindow {
@@ -176,7 +182,7 @@ func (s *Server) Refused() []Refusal {
 
 // count notes a refused query. Only A queries count: a lookup makes one of
 // each type.
-func (s *Server) count(from netip.Addr, name string) {
+func (s *Server) count(from netip.Addr, name string, inCluster bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	k := refusedName{from, name}
@@ -188,6 +194,7 @@ func (s *Server) count(from netip.Addr, name string) {
 		a = &attempts{}
 		s.refused[k] = a
 	}
+	a.inCluster = inCluster
 	if now := s.now(); now.Sub(a.since) > attemptWindow {
 		a.count, a.since = a.count+1, now
 	}

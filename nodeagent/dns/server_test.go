@@ -196,7 +196,7 @@ func TestRefusedNamesAreCounted(t *testing.T) {
 	ask("store.", dns.TypeA)
 	got := s.Refused()
 	slices.SortFunc(got, func(a, b Refusal) int { return strings.Compare(a.Name, b.Name) })
-	want := []Refusal{{pod, "example.com", 1}, {pod, "vault", 2}}
+	want := []Refusal{{From: pod, Name: "example.com", Attempts: 1}, {From: pod, Name: "vault", Attempts: 2}}
 	if d := cmp.Diff(want, got, cmp.Comparer(func(a, b netip.Addr) bool { return a == b })); d != "" {
 		t.Error(d)
 	}

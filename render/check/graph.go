@@ -76,10 +76,13 @@ func to(s access.State, pods pods, e access.Edge, d *api.Dependency) map[string]
 	if ok {
 		out["labels"] = textMap(o.Meta().Labels)
 	}
-	if len(e.Spec.External) > 0 {
+	if len(e.Spec.ListExternal()) > 0 {
 		ports := []any{}
-		for _, t := range e.Spec.External {
+		for _, t := range e.Spec.ListExternal() {
 			out["host"], out["cidr"] = t.Host, t.CIDR
+			if t.AllPorts {
+				t.Ports = []int32{0} // an empty list would satisfy every rule about all of its items
+			}
 			for _, port := range t.Ports {
 				ports = append(ports, map[string]any{"name": "", "port": number(port), "protocol": cmp.Or(t.Protocol, "TCP")})
 			}

@@ -160,6 +160,29 @@ func TestPortability(t *testing.T) {
 	}
 }
 
+func TestAnyPublicHost(t *testing.T) {
+	const node = `{apiVersion: v1, kind: Node, metadata: {name: a}, spec: {podCIDRs: [10.1.0.0/24, "2001:db8:1::/64"]},
+		status: {addresses: [{type: InternalIP, address: 10.0.0.7}, {type: ExternalIP, address: 198.51.100.7}, {type: Hostname, address: a}]}}`
+	cluster := []string{kubeDNS, node}
+
+	for _, c := range []compileCase{
+		{name: "private ranges", want: `"10.0.0.0/8","172.16.0.0/12","192.168.0.0/16","100.64.0.0/10"`},
+		{name: "public node", cluster: cluster, want: `"198.51.100.7/32"]`, not: "10.0.0.7"},
+		{name: "public pods", cluster: cluster, want: `{"cidr":"2000::/3","except":["2001::/32","2002::/16","2001:db8:1::/64"]}`},
+		{name: "later nodes", cluster: cluster, want: "nodes that join before the next apply"},
+		{name: "listed nodes", settings: `clusterCIDRs: [198.51.100.0/24, "2001:db8::/32"]`, cluster: cluster, want: `"except":["198.51.100.0/24"`, not: "198.51.100.7"},
+		{name: "unknown nodes", adjust: forbid, want: "nodes are unknown; if they are public, kubernetes.clusterCIDRs"},
+		{name: "any-address is no wider", settings: "hosts: any-address", want: `"192.168.0.0/16"`, not: "every external address"},
+		{name: "Cilium", settings: "hosts: cilium", want: `"toCIDRSet":[{"cidr":"0.0.0.0/0","except":["0.0.0.0/8"`, not: "toFQDNs"},
+		{name: "all ports", documents: []string{web, declare(`external: {host: "*", allPorts: true, protocol: UDP}`)}, want: `"ports":[{"protocol":"UDP"}]`},
+	} {
+		if c.documents == nil {
+			c.documents = []string{web, declare(`external: {host: "*", ports: [443]}`)}
+		}
+		t.Run(c.name, c.run)
+	}
+}
+
 func TestRoutesAndCallers(t *testing.T) {
 	const (
 		public = `"ingress":[{"ports":[{"port":8080,"protocol":"TCP"}]}]`

@@ -309,7 +309,7 @@ func (c *compiler) checkOwnResolvers(dns *corev1.Service, rules []egressRule) {
 
 // declaresResolver reports whether a workload has a Dependency on any port 53.
 func (c *compiler) declaresResolver(w workload) bool {
-	isExternal := func(t api.ExternalTarget) bool { return slices.Contains(t.Ports, dnsPort) }
+	isExternal := func(t api.ExternalTarget) bool { return t.AllPorts || slices.Contains(t.Ports, dnsPort) }
 	isService := func(p corev1.ServicePort) bool { return p.Port == dnsPort }
 	isUnresolved := func(d *api.Dependency) bool { return access.ConsumerKey(d) == w.key }
 

@@ -31,11 +31,14 @@ func (c *compiler) allowExternal(p policy, targets []api.ExternalTarget, resolve
 	host, cidr := targets[0].Host, targets[0].CIDR
 	switch {
 	case host == "":
+	case host == api.AnyPublicHost:
+		c.allowPublicHosts(p, ports)
+		return
 	case c.Settings.Hosts == render.HostsCilium:
 		c.allowHost(p, host, ports, resolvers)
 		return
 	case c.Settings.Hosts == render.HostsAnyAddress:
-		cidr = "0.0.0.0/0"
+		cidr = allIPv4.String()
 		c.warn("%s opens its ports to every external address, not only to %s, because kubernetes.hosts is any-address", p.cause, host)
 	default:
 		c.reject(p.cause, "declare a CIDR, or set kubernetes.hosts in "+render.ProjectFile+": cilium, or any-address to open the port to every external address",
@@ -51,22 +54,25 @@ func (c *compiler) allowExternal(p policy, targets []api.ExternalTarget, resolve
 		c.warn("%s may include the cluster's own pods and nodes; list their ranges in kubernetes.clusterCIDRs", prefix)
 	}
 
-	rule := egressRule{To: []peer{c.selectExternal(p.cause, prefix)}, Ports: ports}
+	reserved := api.Networks{}.ListReserved()
+	rule := egressRule{To: []peer{c.selectExternal(p.cause, prefix, reserved)}, Ports: ports}
 	if prefix.Bits() == 0 {
-		rule.To = append(rule.To, c.selectExternal(p.cause, globalIPv6))
+		rule.To = append(rule.To, c.selectExternal(p.cause, globalIPv6, reserved))
 	}
 	p.egress = []egressRule{rule}
 	c.addPolicy(p)
 }
+
+var allIPv4 = netip.MustParsePrefix("0.0.0.0/0")
 
 // globalIPv6 has the addresses of the internet. Loopback, link-local and multicast addresses
 // are outside it, and so are the private ones on which clouds serve metadata.
 var globalIPv6 = netip.MustParsePrefix("2000::/3")
 
 // selectExternal returns a range without the cluster's own and the reserved addresses.
-func (c *compiler) selectExternal(cause object.Key, prefix netip.Prefix) peer {
+func (c *compiler) selectExternal(cause object.Key, prefix netip.Prefix, reserved []api.ReservedRange) peer {
 	excluded := slices.Clone(c.Settings.ClusterCIDRs)
-	for _, r := range (api.Networks{}).ListReserved() {
+	for _, r := range reserved {
 		excluded = append(excluded, r.Prefix)
 	}
 
@@ -74,7 +80,7 @@ func (c *compiler) selectExternal(cause object.Key, prefix netip.Prefix) peer {
 	for _, r := range excluded {
 		if r.Overlaps(prefix) && r.Bits() <= prefix.Bits() {
 			c.reject(cause, "depend on a Service, or correct kubernetes.clusterCIDRs", "%s is inside the reserved range %s", prefix, r)
-		} else if r.Overlaps(prefix) {
+		} else if r.Overlaps(prefix) && !slices.Contains(block.Except, r.String()) {
 			block.Except = append(block.Except, r.String())
 		}
 	}
@@ -93,6 +99,7 @@ type ciliumPolicy struct {
 type ciliumRule struct {
 	ToEndpoints []metav1.LabelSelector `json:"toEndpoints,omitempty"`
 	ToCIDR      []string               `json:"toCIDR,omitempty"`
+	ToCIDRSet   []networkingv1.IPBlock `json:"toCIDRSet,omitempty"`
 	ToEntities  []string               `json:"toEntities,omitempty"`
 	ToFQDNs     []ciliumName           `json:"toFQDNs,omitempty"`
 	ToPorts     []ciliumPorts          `json:"toPorts"`

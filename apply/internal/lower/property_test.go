@@ -70,7 +70,7 @@ type testService struct {
 }
 
 // outside are the addresses at which external access is compared. Nothing dials them.
-var outside = []string{"192.0.2.7", "192.0.2.200", "203.0.113.1", "169.254.1.1"}
+var outside = []string{"192.0.2.7", "192.0.2.200", "203.0.113.1", "169.254.1.1", "192.168.1.1"}
 
 func pick[T any](g *graph, choices ...T) T { return choices[g.IntN(len(choices))] }
 
@@ -129,7 +129,7 @@ func (g *graph) addService(name string, backend testPod) {
 }
 
 func (g *graph) addDependency(name string, consumer testPod) {
-	target := fmt.Sprintf(`external: {cidr: %s, ports: [%d], protocol: %s}`, pick(g, "0.0.0.0/0", "192.0.2.0/24", "192.0.2.7/32"), pick(g, 443, 8080), pick(g, "TCP", "UDP"))
+	target := fmt.Sprintf(`external: {%s, ports: [%d], protocol: %s}`, pick(g, "cidr: 0.0.0.0/0", "cidr: 192.0.2.0/24", "cidr: 192.0.2.7/32", `host: "*"`), pick(g, 443, 8080), pick(g, "TCP", "UDP"))
 	// Between releases, Kubernetes needs an Offer.
 	if s := pick(g, g.services...); s.offered || s.release == consumer.release {
 		if g.IntN(5) == 0 {
@@ -152,10 +152,10 @@ func (g *graph) resolveOnWrit() connections {
 					want.add(from.PodUID, to.PodUID, fmt.Sprint(p.Protocol, " ", to.Port))
 				}
 			}
-			for _, target := range e.Spec.External {
+			for _, target := range e.Spec.ListExternal() {
 				for _, to := range outside {
 					address := netip.MustParsePrefix(to + "/32")
-					if _, reserved := api.DefaultNetworks().FindReserved(address); !reserved && netip.MustParsePrefix(target.CIDR).Overlaps(address) {
+					if _, reserved := api.DefaultNetworks().FindReserved(address); !reserved && target.MatchesAddress(address.Addr()) {
 						want.add(from.PodUID, to, fmt.Sprint(target.Protocol, " ", target.Ports[0]))
 					}
 				}

@@ -177,12 +177,16 @@ func (c *Client) CollectRequests() (added []api.RequestCount) {
 	return added
 }
 
-// Traffic is egress.Gateway.Traffic.
-func (c *Client) Traffic(dependencyUID, destination string) (connections, bytes uint64) {
+// Traffic is egress.Gateway.Traffic, with the result of ListHosts by target.
+func (c *Client) Traffic(dependencyUID, destination string) (total api.Traffic, hosts map[string]api.Traffic) {
+	hosts = map[string]api.Traffic{}
 	for _, r := range c.query(request{Count: &countRequest{dependencyUID, destination}}) {
-		connections, bytes = connections+r.Traffic.Connections, bytes+r.Traffic.Bytes
+		total = total.Add(r.Traffic)
+		for _, h := range r.Hosts {
+			hosts[h.Target] = hosts[h.Target].Add(api.Traffic{Connections: h.Connections, Bytes: h.Bytes})
+		}
 	}
-	return connections, bytes
+	return total, hosts
 }
 
 // Describe names the destination of refused packets as a Dependency would declare it.

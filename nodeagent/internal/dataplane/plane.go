@@ -178,6 +178,7 @@ func (p *plane) handle(q request) (r response) {
 	}
 	if c := q.Count; c != nil {
 		r.Traffic.Connections, r.Traffic.Bytes = p.egress.Traffic(c.DependencyUID, c.Destination)
+		r.Hosts = p.egress.ListHosts(c.DependencyUID, c.Destination)
 	}
 	if d := q.Describe; d != nil {
 		r.Description = p.egress.Describe(d.From, netip.AddrPortFrom(d.To, d.Port), d.Proto)
@@ -208,6 +209,7 @@ func (p *plane) applyState(s state) error {
 	if s.Access == nil {
 		return nil
 	}
+	p.names.SetClusterServices(s.Access.Services)
 	// A name must not lead to what is refused.
 	if err := p.egress.SetPods(s.Access.Pods); err != nil {
 		return err

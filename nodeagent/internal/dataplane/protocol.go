@@ -24,6 +24,9 @@ const protocolVersion = 1
 type Access struct {
 	Pods  map[netip.Addr]egress.Pod
 	Views map[netip.Addr]dns.View
+	// Services are all of the cluster's, whose names are no public hosts. They are
+	// listed only if a pod may reach any public host.
+	Services []dns.Service `json:",omitempty"`
 }
 
 // Backends are the Service ports that published ports may lead to.
@@ -153,6 +156,7 @@ type response struct {
 	Collected   map[string]api.Traffic
 	Requests    []api.RequestCount
 	Traffic     api.Traffic
+	Hosts       []egress.HostTraffic `json:",omitempty"`
 	Description string
 	// Backlog answers a Poll of writ-proxy.
 	Backlog backlog

@@ -2,12 +2,14 @@ package egress
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
 	"time"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/nodeagent/dns"
 )
 
@@ -15,7 +17,8 @@ const (
 	// answerLifetime is how long an address stays open after its last lookup.
 	answerLifetime = time.Hour
 	// maxWildcardNames bounds the names that one pod resolves within that time,
-	// and so the data that it can leak in names below a wildcard.
+	// and so the data that it can leak in names below a wildcard. A pod that may
+	// reach any public host can send data anywhere, so its oldest name is dropped instead.
 	maxWildcardNames = 1024
 	// maxAddresses bounds the addresses of one name; the oldest are dropped.
 	maxAddresses   = 256
@@ -49,7 +52,7 @@ func (g *Gateway) admitName(from netip.Addr, name dns.ExternalName) (declared, a
 		return false, false
 	}
 	if p.answers[name] == nil {
-		if len(p.answers) >= maxWildcardNames && !p.declaresHost(name.Host) {
+		if len(p.answers) >= maxWildcardNames && !p.declaresHost(name.Host) && !p.forgetPublicName(name) {
 			return true, false
 		}
 		p.answers[name] = &answer{addresses: map[netip.Addr]time.Time{}}
@@ -61,6 +64,11 @@ func (g *Gateway) admitName(from netip.Addr, name dns.ExternalName) (declared, a
 // LookupHost implements dns.External.
 func (g *Gateway) LookupHost(ctx context.Context, from netip.Addr, name dns.ExternalName) ([]netip.Addr, error) {
 	addresses, err := g.resolveName(ctx, from, name, time.Now())
+	var refusal *nonPublicError
+	if errors.As(err, &refusal) {
+		g.o.Report(Report{From: from, Reason: api.ReasonUndeclared, Target: refusal.target, Detail: fmt.Sprintf("looked up %q", name.Host), NotPublic: refusal.cause})
+		return nil, err
+	}
 	if err != nil {
 		g.o.Report(Report{From: from, Reason: ReasonUnreachable, Target: name.Host, Detail: err.Error()})
 		return nil, err
@@ -89,9 +97,12 @@ func (g *Gateway) resolveName(ctx context.Context, from netip.Addr, name dns.Ext
 	known := p.answers[name].addresses
 	var accepted []netip.Addr
 	for i, a := range found {
-		if p.acceptsAnswer(a, local[i]) {
+		if p.mayLearn(name, a, local[i]) {
 			accepted, known[a] = append(accepted, a), now
 		}
+	}
+	if len(accepted) == 0 && len(found) > 0 && p.isOnlyPublic(name) {
+		return nil, p.refuseNonPublic(name, found[0], local[0])
 	}
 	if len(accepted) == 0 {
 		return nil, fmt.Errorf("%s resolves only to %v: loopback, link-local and cluster addresses are never reachable, "+

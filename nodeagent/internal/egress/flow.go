@@ -24,6 +24,8 @@ type flow struct {
 	candidates []connection
 	// traffic has the counters of each grant that allows the connection.
 	traffic []*traffic
+	// hosts are what it counts for within the grants of any public host.
+	hosts []hostUse
 	// cancel ends the flow, even while it is being dialed.
 	cancel context.CancelFunc
 }
@@ -34,6 +36,8 @@ type traffic struct {
 	connections, bytes atomic.Uint64
 	// collected is what CollectTraffic has returned.
 	collected api.Traffic
+	// hosts has the same traffic by host and port, for any public host.
+	hosts map[string]*traffic
 }
 
 func (f *flow) Read(b []byte) (int, error) {
@@ -171,6 +175,7 @@ func (g *Gateway) connect(ctx context.Context, from netip.Addr, to netip.AddrPor
 		return nil, err
 	}
 
+	g.addHostCounters(f)
 	for _, t := range f.traffic {
 		t.connections.Add(1)
 	}
@@ -208,6 +213,7 @@ func (g *Gateway) admitFlow(ctx context.Context, from netip.Addr, c connection, 
 		return []Report{{From: from, Reason: ReasonUnreachable, Target: c.target(), Detail: fmt.Sprintf("the pod is at its limit of %d outbound connections", maxPodFlows)}}, false
 	}
 	f.candidates = p.listCandidates(c)
+	var attributed []connection
 	for _, c := range f.candidates {
 		r, found := p.findRule(c)
 		// Names can share an address. The latest gets the connection, and so does
@@ -225,13 +231,19 @@ func (g *Gateway) admitFlow(ctx context.Context, from netip.Addr, c connection, 
 		if a != nil {
 			a.used = true
 		}
+		attributed = append(attributed, c)
 		ok = true
 	}
 	if !ok {
-		return []Report{report(f.candidates[0], api.ReasonUndeclared, "")}, false
+		refusal := report(f.candidates[0], api.ReasonUndeclared, "")
+		if p.MayReachPublicHosts() && c.to != apiAddress {
+			refusal.NotPublic = p.explainNonPublic(c.to.Addr(), c.local)
+		}
+		return []Report{refusal}, false
 	}
 
 	f.traffic = g.listTraffic(p, f.candidates)
+	f.hosts = g.listHostUses(p, attributed)
 	p.flows[f] = true
 	context.AfterFunc(ctx, func() {
 		g.mu.Lock()

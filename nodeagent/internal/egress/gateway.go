@@ -7,7 +7,8 @@
 //
 // A host name is granted by its DNS answers: their addresses are in the packet
 // rules before the pod sees them. An expired answer stops new connections only;
-// a removed grant also closes those that exist.
+// a removed grant also closes those that exist. Any public host is granted by
+// address alone, and its DNS answers only name the traffic.
 package egress
 
 import (
@@ -52,6 +53,8 @@ type Report struct {
 	Detail string
 	// ClosedBy names the NetworkPolicies, for api.ReasonClosed.
 	ClosedBy string
+	// NotPublic says why the pod's grant of any public host does not apply, for api.ReasonUndeclared.
+	NotPublic string `json:",omitempty"`
 }
 
 // Options configure a Gateway. All are required.
@@ -166,6 +169,10 @@ func (g *Gateway) programRules() error {
 	g.mu.Lock()
 	for ip, p := range g.pods {
 		for r := range p.rules() {
+			if r.isPublic() {
+				list = append(list, r.redirects(ip, everyAddress)...)
+				continue
+			}
 			if prefix, err := netip.ParsePrefix(r.CIDR); err == nil {
 				list = append(list, r.redirects(ip, prefix)...)
 			}

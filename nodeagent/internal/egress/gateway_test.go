@@ -200,3 +200,77 @@ func TestOverlappingDependenciesAreAllCounted(t *testing.T) {
 		}
 	}
 }
+
+func grantPublicHosts() *api.GrantSpec {
+	return &api.GrantSpec{DependencyUID: "public", Public: []api.ExternalTarget{{Host: api.AnyPublicHost, Ports: []int32{443}}}}
+}
+
+func TestPublicHostsExcludeOtherAddresses(t *testing.T) {
+	g := newTestGateway(t)
+	pod := Pod{UID: "a", Grants: []*api.GrantSpec{grantPublicHosts()}, Machines: []netip.Addr{netip.MustParseAddr("198.51.100.2")}}
+	if err := g.SetPods(map[netip.Addr]Pod{podIP: pod}); err != nil {
+		t.Fatal(err)
+	}
+
+	// One name has each address in turn, as in DNS rebinding.
+	for address, want := range map[string]bool{
+		"192.0.2.1": true, "203.0.113.9": true,
+		"10.1.2.3": false, "10.64.3.4": false, "127.0.0.1": false, "169.254.169.254": false, "168.63.129.16": false,
+		"::ffff:10.1.2.3": false, nodeIP.String(): false, "198.51.100.2": false,
+	} {
+		g.address, g.reports = address, nil
+		if resolves, connects := g.resolves("a.example"), g.dial(address) != nil; resolves != want || connects != want {
+			t.Errorf("%s: resolves %v, connects %v, want %v", address, resolves, connects, want)
+		}
+		if !want && (len(g.reports) != 2 || g.reports[0].NotPublic == "" || g.reports[1].NotPublic == "") {
+			t.Errorf("%s: the reports do not say why: %v", address, g.reports)
+		}
+	}
+
+	open := g.dial("192.0.2.1")
+	pod.Machines = []netip.Addr{netip.MustParseAddr("192.0.2.1")}
+	if err := g.SetPods(map[netip.Addr]Pod{podIP: pod}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := open.Read(make([]byte, 1)); err == nil {
+		t.Error("a connection survived although its address became a node's")
+	}
+}
+
+func TestPrivateHostsKeepTheirOwnDeclarations(t *testing.T) {
+	for _, c := range []struct {
+		target   api.ExternalTarget
+		connects bool
+	}{
+		{api.ExternalTarget{Host: "nas.example", Ports: []int32{443}}, true},
+		{api.ExternalTarget{CIDR: "10.1.0.0/16", Ports: []int32{443}}, true},
+		{api.ExternalTarget{Host: "nas.example", Ports: []int32{445}}, false},
+	} {
+		g := newTestGateway(t, grantPublicHosts(), grant(c.target))
+		g.address = "10.1.2.3"
+		if resolves, connects := g.resolves("nas.example"), g.dial(g.address) != nil; !resolves || connects != c.connects {
+			t.Errorf("%v: resolves %v, connects %v", c.target, resolves, connects)
+		}
+	}
+}
+
+func TestPublicHostsAreCountedWithinBounds(t *testing.T) {
+	const excess = 10
+	g := newTestGateway(t, grantPublicHosts())
+	for i := range maxCountedHosts + excess {
+		if !g.resolves(fmt.Sprintf("n%d.example", i)) || g.dial(g.address) == nil {
+			t.Fatalf("host %d is refused: %v", i, g.reports)
+		}
+	}
+	if names := len(g.pods[podIP].answers); names > maxWildcardNames || len(g.rules) != 1 {
+		t.Errorf("the gateway keeps %d names and %d packet rules", names, len(g.rules))
+	}
+
+	counts := map[string]uint64{}
+	for _, h := range g.ListHosts("public", "*:443") {
+		counts[h.Target] = h.Connections
+	}
+	if len(counts) != maxCountedHosts+1 || counts["n0.example:443"] != 1 || counts[api.OtherHosts] != excess {
+		t.Errorf("got %d counters, %d connections to the first host and %d to others", len(counts), counts["n0.example:443"], counts[api.OtherHosts])
+	}
+}

@@ -20,6 +20,9 @@ type Pod struct {
 	Grants []*api.GrantSpec
 	// Networks are the cluster's; zero means the default ones.
 	Networks api.Networks
+	// Machines are the addresses of the cluster's nodes and servers, which are never
+	// public. Only a pod that may reach any public host needs them.
+	Machines []netip.Addr `json:",omitempty"`
 }
 
 // rule is one external target of a grant.
@@ -34,7 +37,7 @@ func (p Pod) rules() iter.Seq[rule] {
 	return func(yield func(rule) bool) {
 		for _, observed := range []bool{false, true} {
 			for _, g := range p.Grants {
-				for _, t := range g.External {
+				for _, t := range g.ListExternal() {
 					if g.Observed == observed && !yield(rule{g, t, p.Networks}) {
 						return
 					}
@@ -55,6 +58,9 @@ func (r rule) service() string {
 // coversName reports whether the rule lets the pod resolve a name. The host of
 // a declared ExternalName resolves directly too, as clients follow the CNAME.
 func (r rule) coversName(n dns.ExternalName) bool {
+	if r.isPublic() && n.InCluster {
+		return false
+	}
 	return r.MatchesHost(n.Host) && (n.Service == r.service() || n.Service == "" && !r.grant.Observed)
 }
 
@@ -99,6 +105,9 @@ func (p Pod) matchesRule(r rule, c connection) bool {
 		return false
 	}
 
+	if r.isPublic() {
+		return (c.name.Host == "" || r.coversName(c.name)) && p.explainNonPublic(c.to.Addr(), c.local) == ""
+	}
 	if c.name.Host == "" && r.coversAddress(c.to.Addr(), c.local) {
 		return true
 	}

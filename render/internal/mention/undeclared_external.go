@@ -94,16 +94,13 @@ func (x index) isExternalDeclared(workload object.Key, host string, port int) bo
 }
 
 func allowsExternal(target *api.ExternalTarget, host string, port int) bool {
-	if !slices.Contains(target.Ports, int32(port)) {
+	if !target.AllPorts && !slices.Contains(target.Ports, int32(port)) {
 		return false
 	}
-	if target.CIDR == "" {
-		return matchesHost(target.Host, host)
+	if address, err := netip.ParseAddr(host); err == nil {
+		return target.MatchesAddress(address)
 	}
-
-	prefix, _ := netip.ParsePrefix(target.CIDR) // an invalid one contains nothing
-	address, _ := netip.ParseAddr(host)
-	return prefix.Contains(address)
+	return matchesHost(target.Host, host)
 }
 
 // allowsExternalName reports whether the target is an ExternalName Service for the host.

@@ -157,9 +157,10 @@ _#OfferDocument: {
 // port a name or a number; or an address that an #App or #Service has. The
 // cluster's API is "default/kubernetes:443". A name with a dot is outside the
 // cluster: "api.example.com:443", "*.example.com:443", "192.0.2.7:5432" or
-// "192.0.2.0/24:5432", with "/UDP" after the port for UDP.
-#ServicePort: =~"^([a-z0-9][-a-z0-9]*/)?[a-z0-9][-a-z0-9]*:[a-z0-9][-a-z0-9]*$|^[-*a-z0-9]+[.][-.a-z0-9]*(/[0-9]+)?:[0-9]{1,5}(/UDP)?$" |
-	error("a service is written \"name:port\", \"namespace/name:port\", or outside the cluster \"host.example.com:443\" or \"192.0.2.0/24:123/UDP\"")
+// "192.0.2.0/24:5432", with "/UDP" after the port for UDP. "*:443" is any public
+// host. Outside the cluster, the port may be a list such as "80,443", or "*" for all.
+#ServicePort: =~"^([a-z0-9][-a-z0-9]*/)?[a-z0-9][-a-z0-9]*:[a-z0-9][-a-z0-9]*$|^([*]|[-*a-z0-9]+[.][-.a-z0-9]*(/[0-9]+)?):([*]|[0-9]{1,5}(,[0-9]{1,5})*)(/UDP)?$" |
+	error("a service is written \"name:port\", \"namespace/name:port\", or outside the cluster \"host.example.com:443\" or \"192.0.2.0/24:123/UDP\", or \"*:443\" for any public host")
 
 // #Dependency declares the use of a service, or of an instance of a class.
 #Dependency: {
@@ -212,8 +213,8 @@ _#Edges: {
 					let HasClass = len([for k, _ in d if k == "class" || k == "use" {k}]) > 0
 					if HasClass == (len([for k, _ in d if k == "service" {k}]) > 0) if prefix != "" {error("dependencies.\(n) needs either a service or a class, or an instance in use")}
 					for k, v in d if k == "service" {
-						if !strings.Contains(v, ".") {target: "service": (_#Target & {service: v}).out}
-						if strings.Contains(v, ".") {target: external: (_#External & {service: v}).out}
+						if !strings.ContainsAny(v, ".*") {target: "service": (_#Target & {service: v}).out}
+						if strings.ContainsAny(v, ".*") {target: external: (_#External & {service: v}).out}
 					}
 					if HasClass {bindingName: n}
 					for k, v in d if k != "start" && k != "service" && k != "env" {
@@ -243,16 +244,17 @@ _#Target: {
 	}
 }
 
-// _#External parses "host:port" or "CIDR:port", with an optional "/UDP".
+// _#External parses "host:ports" or "CIDR:ports", with an optional "/UDP".
 _#External: {
 	service: string
-	let Parts = regexp.FindSubmatch("^([^:]*):([0-9]+)(/UDP)?$", service)
+	let Parts = regexp.FindSubmatch("^([^:]*):([*]|[0-9]+(?:,[0-9]+)*)(/UDP)?$", service)
 	out: {
 		if len(Parts) == 4 {
 			if Parts[1] =~ "/" {cidr: Parts[1]}
 			if Parts[1] =~ "^[.0-9]+$" {cidr: "\(Parts[1])/32"}
 			if Parts[1] !~ "/|^[.0-9]+$" {host: strings.TrimRight(Parts[1], ".")}
-			ports: [strconv.Atoi(Parts[2]), ...]
+			if Parts[2] == "*" {allPorts: true}
+			if Parts[2] != "*" {ports: [for p in strings.Split(Parts[2], ",") {strconv.Atoi(p)}, ...]}
 			if Parts[3] != "" {protocol: "UDP"}
 		}
 	}

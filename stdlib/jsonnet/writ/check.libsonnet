@@ -35,9 +35,11 @@ local isExternal(s) =
   local sides = std.split(if std.endsWith(s, '/UDP') then s[:std.length(s) - 4] else s, ':');
   local address = std.split(sides[0], '/');
   local labels = std.splitLimit(address[0], '.', 1);
-  std.length(sides) == 2 && isNumber(sides[1]) && std.length(sides[1]) <= 5
-  && (std.length(address) == 1 || std.length(address) == 2 && isNumber(address[1]))
-  && std.length(labels) == 2 && labels[0] != '' && only(labels[0], lower + digits + '-*') && only(labels[1], lower + digits + '-.');
+  local hasPorts = sides[1] == '*' || std.all([isNumber(p) && std.length(p) <= 5 for p in std.split(sides[1], ',')]);
+  local hasAddress =
+    (std.length(address) == 1 || std.length(address) == 2 && isNumber(address[1]))
+    && std.length(labels) == 2 && labels[0] != '' && only(labels[0], lower + digits + '-*') && only(labels[1], lower + digits + '-.');
+  std.length(sides) == 2 && hasPorts && (sides[0] == '*' || hasAddress);
 local isSchedule(s) =
   local fields = [f for f in std.split(std.strReplace(std.strReplace(s, '\t', ' '), '\n', ' '), ' ') if f != ''];
   std.length(fields) == 5
@@ -137,7 +139,7 @@ local isWhole(v, from, to) = std.isNumber(v) && std.floor(v) == v && v >= from &
   urlPath:: text(isPath, 'a path must begin with /'),
   portName:: text(isPortName, "the name of a port is lower-case letters, digits and '-', at most 15, at least one a letter"),
   image:: text(function(s) s != '' && !std.member(s, ' '), 'an image is a reference, without spaces'),
-  servicePort:: text(function(s) isServicePort(s) || isExternal(s), 'a service is written "name:port", "namespace/name:port", or outside the cluster "host.example.com:443" or "192.0.2.0/24:123/UDP"'),
+  servicePort:: text(function(s) isServicePort(s) || isExternal(s), 'a service is written "name:port", "namespace/name:port", or outside the cluster "host.example.com:443" or "192.0.2.0/24:123/UDP", or "*:443" for any public host'),
   schedule:: text(isSchedule, 'a schedule has five fields, such as "0 3 * * *", or is a macro such as "@daily" or "@every 2h"'),
   timeZone:: text(function(s) s != '' && std.member(lower + upper, s[0]) && only(s, lower + upper + digits + '-+_/'), 'a time zone is a name such as "Europe/Berlin"'),
   resourceName:: text(isResource, 'a resource is cpu, memory, ephemeral-storage, or one with a domain'),

@@ -5,11 +5,12 @@ local instance = import 'instance.libsonnet';
 
 local get(v, field, default) = if std.objectHas(v, field) then v[field] else default;
 
-// external parses "host:port" or "CIDR:port", with an optional "/UDP".
+// external parses "host:ports" or "CIDR:ports", with an optional "/UDP".
 local external(s) =
   local sides = std.split(s, ':');
   local port = std.split(sides[1], '/');
-  { ports: [std.parseInt(port[0])], [if std.length(port) == 2 then 'protocol']: port[1] }
+  (if port[0] == '*' then { allPorts: true } else { ports: std.map(std.parseInt, std.split(port[0], ',')) })
+  + { [if std.length(port) == 2 then 'protocol']: port[1] }
   + if std.member(sides[0], '/') then { cidr: sides[0] }
   else if std.stripChars(sides[0], '.0123456789') == '' then { cidr: sides[0] + '/32' }
   else { host: std.rstripChars(sides[0], '.') };
@@ -104,7 +105,7 @@ local external(s) =
           [if isClass then 'bindingName']: d,
           [if std.objectHas(uses[d], 'deletionPolicy') then 'deletionPolicy']: uses[d].deletionPolicy,
           target: if isClass then instance.target(prefix + '.dependencies.' + d, ofClass, meta(prefix))
-          else if std.length(std.split(uses[d].service, '.')) > 1 then { external: external(uses[d].service) } else {
+          else if std.member(uses[d].service, '.') || std.member(uses[d].service, '*') then { external: external(uses[d].service) } else {
             service: {
               [if std.length(parts) == 2 then 'namespace']: parts[0],
               name: last[0],

@@ -193,7 +193,11 @@ func (a *app) getAccess(cmd *cobra.Command, c *client.Client, o getOptions) erro
 		if e.External {
 			packets = "-"
 		}
-		fmt.Fprintf(tw, "%s\t%s\t%s\t%d\n", consumer, e.Target, packets, e.Bytes)
+		target := e.Target
+		if e.Via != "" {
+			target = terminal.Sanitize(e.Target) + " (via " + e.Via + ")"
+		}
+		fmt.Fprintf(tw, "%s\t%s\t%s\t%d\n", consumer, target, packets, e.Bytes)
 	}
 	return tw.Flush()
 }

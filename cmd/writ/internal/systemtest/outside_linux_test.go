@@ -35,10 +35,12 @@ var outsideHosts = map[string]string{
 	"img.cdn.example.":   "192.0.2.12",
 	"db.vendor.example.": "192.0.2.13",
 	"db.example.com.":    "192.0.2.14",
+	"intranet.example.":  "192.168.7.7",
+	"store.default.":     "192.0.2.10",   // also the name of a Service
 	"node.cdn.example.":  "198.51.100.1", // the node's own address
 }
 
-// startOutside plays the hosts of 192.0.2.0/24. On port 8000 each answers HTTP
+// startOutside plays the hosts of 192.0.2.0/24 and 192.168.7.0/24. On port 8000 each answers HTTP
 // with its address; /queries lists the names that the DNS server was asked for.
 // Some also answer on port 80, or echo UDP on port 8000.
 func startOutside(t *testing.T) {
@@ -47,8 +49,10 @@ func startOutside(t *testing.T) {
 	must(t, netlink.LinkSetUp(lo))
 	must(t, netlink.AddrAdd(lo, &netlink.Addr{IPNet: netlink.NewIPNet(net.IPv4(198, 51, 100, 1))}))
 	// A local route delivers the range without making it an interface's address.
-	_, outside, _ := net.ParseCIDR("192.0.2.0/24")
-	must(t, netlink.RouteAdd(&netlink.Route{LinkIndex: lo.Attrs().Index, Dst: outside, Type: unix.RTN_LOCAL, Table: unix.RT_TABLE_LOCAL, Scope: netlink.SCOPE_HOST}))
+	for _, cidr := range []string{"192.0.2.0/24", "192.168.7.0/24"} {
+		_, outside, _ := net.ParseCIDR(cidr)
+		must(t, netlink.RouteAdd(&netlink.Route{LinkIndex: lo.Attrs().Index, Dst: outside, Type: unix.RTN_LOCAL, Table: unix.RT_TABLE_LOCAL, Scope: netlink.SCOPE_HOST}))
+	}
 
 	var queries sync.Map
 	names, err := net.ListenPacket("udp4", "192.0.2.53:53")

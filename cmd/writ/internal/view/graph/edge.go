@@ -43,7 +43,7 @@ func (m *Model) expandDependency(r access.Edge) []Edge {
 	if m.cluster != nil {
 		e.Phase = r.Phase
 	}
-	if e.Verdict == Denied || len(r.Spec.Ports)+len(r.Spec.External) == 0 {
+	if e.Verdict == Denied || len(r.Spec.Ports)+len(r.Spec.ListExternal()) == 0 {
 		absent := r.Reason == access.ReasonServiceMissing || r.Reason == access.ReasonConsumerMissing || r.Reason == access.ReasonNoInstance
 		if e.Verdict = Denied; m.cluster == nil && absent {
 			e.Verdict, e.Reason = Unknown, "it depends on the cluster; in these documents, "+r.Message

@@ -26,6 +26,9 @@ type Graph struct {
 // kindExternal is the kind of a host or an address range.
 const kindExternal = "External"
 
+// anyPublicHost is the name of the node for api.AnyPublicHost.
+const anyPublicHost = "any public host"
+
 // Node is a workload, an external destination, or a Service or ServiceClass whose
 // workloads are unknown.
 type Node struct {
@@ -42,6 +45,9 @@ type Node struct {
 }
 
 func newNode(namespace, kind, name string) Node {
+	if kind == kindExternal && name == api.AnyPublicHost {
+		name = anyPublicHost
+	}
 	return Node{ID: strings.TrimPrefix(namespace+"/"+kind+"/"+name, "/"), Namespace: namespace, Kind: kind, Name: name}
 }
 

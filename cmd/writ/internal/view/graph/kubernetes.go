@@ -141,7 +141,9 @@ func (m *Model) explainPolicies(a *Answer, from Node, to target) {
 		a.add(Unknown, "%s is not confined to its Dependencies, and the target is no workload of these documents", from.ID)
 	case to.Kind == kindExternal && m.kube.settings.Hosts == render.HostsAnyAddress && slices.ContainsFunc(m.edges, func(e Edge) bool {
 		possibly, _ := e.Port.covers(to.port)
-		return possibly && e.From == from.ID && m.nodes[e.To].Kind == kindExternal && !strings.Contains(m.nodes[e.To].Name, "/")
+		declared := m.nodes[e.To]
+		isHostName := declared.Kind == kindExternal && !strings.Contains(declared.Name, "/") && declared.Name != anyPublicHost
+		return possibly && e.From == from.ID && isHostName
 	}):
 		a.add(Unknown, "a declared host opens its ports to every external address, because kubernetes.hosts is any-address")
 	}

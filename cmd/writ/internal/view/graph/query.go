@@ -142,11 +142,14 @@ func (m *Model) leadsTo(e Edge, n Node) bool {
 	case n.Kind == api.Service.Kind:
 		return e.Service == n.Namespace+"/"+n.Name || e.Alias == n.Namespace+"/"+n.Name
 	case n.Kind == kindExternal && to.Kind == kindExternal && !e.Undeclared:
-		if address, err := netip.ParseAddr(n.Name); err == nil {
-			prefix, _ := netip.ParsePrefix(to.Name)
-			return prefix.Contains(address)
+		target := api.ExternalTarget{Host: to.Name, CIDR: to.Name}
+		if to.Name == anyPublicHost {
+			target = api.ExternalTarget{Host: api.AnyPublicHost}
 		}
-		return api.ExternalTarget{Host: to.Name}.MatchesHost(n.Name)
+		if address, err := netip.ParseAddr(n.Name); err == nil {
+			return target.MatchesAddress(address)
+		}
+		return target.MatchesHost(n.Name)
 	}
 	return false
 }

@@ -152,16 +152,17 @@ func CountAccess(ctx context.Context, c *client.Client, namespace string) ([]api
 }
 
 func sumAccess(reports []api.AccessReport, namespace string) []api.AccessCount {
-	merged := map[[3]string]api.AccessCount{}
+	merged := map[[4]string]api.AccessCount{}
 	for _, report := range reports {
 		// Overlapping Dependencies report the same counters.
 		seen := map[api.AccessCount]bool{}
 		for _, e := range report.Access {
-			if !e.Declared || namespace != "" && e.Namespace != namespace || seen[e] {
+			isImplicit := !e.Declared && e.Via == ""
+			if isImplicit || (namespace != "" && e.Namespace != namespace) || seen[e] {
 				continue
 			}
 			seen[e] = true
-			id := [3]string{e.Namespace, e.Consumer, e.Target}
+			id := [4]string{e.Namespace, e.Consumer, e.Target, e.Via}
 			e.Packets += merged[id].Packets
 			e.Bytes += merged[id].Bytes
 			e.Connections += merged[id].Connections
@@ -169,6 +170,8 @@ func sumAccess(reports []api.AccessReport, namespace string) []api.AccessCount {
 		}
 	}
 	return slices.SortedFunc(maps.Values(merged), func(x, y api.AccessCount) int {
-		return cmp.Or(cmp.Compare(x.Namespace, y.Namespace), cmp.Compare(x.Consumer, y.Consumer), cmp.Compare(x.Target, y.Target))
+		// Hosts follow the declaration through which they were reached.
+		return cmp.Or(cmp.Compare(x.Namespace, y.Namespace), cmp.Compare(x.Consumer, y.Consumer),
+			cmp.Compare(cmp.Or(x.Via, x.Target), cmp.Or(y.Via, y.Target)), cmp.Compare(x.Via, y.Via), cmp.Compare(x.Target, y.Target))
 	})
 }

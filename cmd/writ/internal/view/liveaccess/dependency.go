@@ -248,5 +248,6 @@ func (d Dependency) rebuildTarget() api.DependencyTarget {
 			external.Ports = append(external.Ports, c.Port)
 		}
 	}
+	external.AllPorts = len(external.Ports) == 0
 	return api.DependencyTarget{External: external}
 }

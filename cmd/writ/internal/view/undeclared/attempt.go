@@ -18,6 +18,7 @@ import (
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 )
 
 // Attempt is access that a workload tried and that is undeclared, lacks consent,
@@ -31,6 +32,8 @@ type Attempt struct {
 	// Origin is the consumer's source position, if a release records it.
 	Origin string `json:"origin,omitempty"`
 	Fix    string `json:"fix"`
+	// NotPublic says why the consumer's Dependency on any public host does not cover the target.
+	NotPublic string `json:"notPublic,omitempty"`
 
 	// The other fields are set on Kubernetes only.
 
@@ -82,11 +85,14 @@ func collectOrigins(releases []*api.Release) Origins {
 func FromEvent(e *corev1.Event, origins Origins) (a Attempt, ok bool) {
 	a = Attempt{
 		Namespace: e.Namespace, Consumer: e.Annotations[api.AnnotationFrom], Target: e.Annotations[api.AnnotationTo],
-		Attempts: e.Count, Last: e.LastTimestamp.Time,
+		Attempts: e.Count, Last: e.LastTimestamp.Time, NotPublic: terminal.Sanitize(e.Annotations[api.AnnotationNotPublic]),
 	}
 	if e.Reason != api.ReasonClosed && e.Reason != api.ReasonDenied {
 		a.Origin = origins[a.Namespace+"/"+a.Consumer]
 		a.Fix = a.describeFix()
+	}
+	if a.NotPublic != "" {
+		a.Fix = a.NotPublic + "; " + a.Fix
 	}
 	return a, a.Consumer != ""
 }
@@ -173,7 +179,7 @@ type declaration struct {
 
 // findDeclaration prefers a Dependency's grant. It returns nil if none covers a.
 func findDeclaration(grants []*api.Grant, a Attempt) (found *declaration) {
-	t, _ := parseTarget(a.Target)
+	t, _ := a.readTarget()
 	for _, g := range grants {
 		if g.Spec.ConsumerNamespace != a.Namespace || g.Spec.Consumer != a.Consumer && !g.Spec.Observed {
 			continue

@@ -51,7 +51,11 @@ func NewProject(b *render.Bundle, release string, section *render.Kubernetes, lo
 // listDeclared returns what a Dependency asks for, whether or not it can be granted.
 func listDeclared(d *api.Dependency) (list []access.Connection) {
 	if external := d.Spec.Target.External; external != nil {
-		for _, port := range external.Ports {
+		ports := external.Ports
+		if external.AllPorts {
+			ports = []int32{0}
+		}
+		for _, port := range ports {
 			list = append(list, access.Connection{External: cmp.Or(external.Host, external.CIDR), Port: port, Protocol: external.Protocol})
 		}
 	}

@@ -34,7 +34,7 @@ func (a Attempt) detectLanguage() Language {
 
 // describeFix says in one line how to declare the attempt.
 func (a Attempt) describeFix() string {
-	t, err := parseTarget(a.Target)
+	t, err := a.readTarget()
 	if err != nil {
 		return fmt.Sprintf("it cannot be declared: %v", err)
 	}

@@ -85,7 +85,7 @@ func completeTarget(ctx context.Context, c api.Client, a Attempt) ([]target, err
 	if _, err := c.Get(ctx, api.Workloads[i].Key(a.Namespace, name)); err != nil {
 		return nil, err
 	}
-	t, err := parseTarget(a.Target)
+	t, err := a.readTarget()
 	switch {
 	case err != nil:
 		return nil, err

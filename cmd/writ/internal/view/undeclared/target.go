@@ -26,6 +26,8 @@ type target struct {
 	port int32
 	// protocol is "UDP" or empty.
 	protocol string
+	// isNonPublic says that a node has found that any public host does not include it.
+	isNonPublic bool
 }
 
 // parseTarget reads the annotation api.AnnotationTo. Pods choose the names in
@@ -63,6 +65,18 @@ func parseTarget(text string) (target, error) {
 	return t, nil
 }
 
+// readTarget parses the target of an attempt. If a name led to an address that is not
+// public, the target may be that address, without a port because nothing was dialed.
+func (a Attempt) readTarget() (target, error) {
+	t, err := parseTarget(a.Target)
+	if address, addressErr := netip.ParseAddr(a.Target); addressErr == nil && a.NotPublic != "" {
+		t, err = parseTarget(netip.AddrPortFrom(address, 1).String())
+		t.port = 0
+	}
+	t.isNonPublic = a.NotPublic != ""
+	return t, err
+}
+
 // findIn reports whether a grant covers the target, and which NetworkPolicies
 // narrow it.
 func (t target) findIn(g *api.GrantSpec) (closedBy string, ok bool) {
@@ -75,9 +89,8 @@ func (t target) findIn(g *api.GrantSpec) (closedBy string, ok bool) {
 			return closedBy, true
 		}
 	}
-	for _, e := range g.External {
-		prefix, _ := netip.ParsePrefix(e.CIDR)
-		direct := (e.MatchesHost(t.host) || prefix.Contains(t.address)) && (t.port == 0 || cmp.Or(e.Protocol, "TCP") == cmp.Or(t.protocol, "TCP"))
+	for _, e := range g.ListExternal() {
+		direct := t.isPeerOf(e) && (t.port == 0 || cmp.Or(e.Protocol, "TCP") == cmp.Or(t.protocol, "TCP"))
 		if (named || direct) && (t.port == 0 || len(e.Ports) == 0 || slices.Contains(e.Ports, t.port)) {
 			if len(g.Limits) > 0 {
 				closedBy = g.Limits[0].By
@@ -86,6 +99,14 @@ func (t target) findIn(g *api.GrantSpec) (closedBy string, ok bool) {
 		}
 	}
 	return "", named && t.port == 0
+}
+
+// isPeerOf reports whether a declared host or range includes the target, on whichever port.
+func (t target) isPeerOf(e api.ExternalTarget) bool {
+	if t.isNonPublic && e.Host == api.AnyPublicHost {
+		return false
+	}
+	return e.MatchesHost(t.host) || e.MatchesAddress(t.address)
 }
 
 func (t target) findService() object.Key { return api.Service.Key(t.namespace, t.service) }
@@ -97,8 +118,7 @@ func (t target) isCoveredBy(c access.Connection, service *corev1.Service) bool {
 		return false
 	}
 	if t.service == "" {
-		prefix, _ := netip.ParsePrefix(c.External)
-		hasPeer := prefix.Contains(t.address) || t.host != "" && api.ExternalTarget{Host: c.External}.MatchesHost(t.host)
+		hasPeer := t.isPeerOf(api.ExternalTarget{Host: c.External, CIDR: c.External})
 		return hasPeer && (c.Port == 0 || c.Port == t.port) && cmp.Or(c.Protocol, "TCP") == cmp.Or(t.protocol, "TCP")
 	}
 
