@@ -68,13 +68,17 @@ func parseTarget(text string) (target, error) {
 // readTarget parses the target of an attempt. If a name led to an address that is not
 // public, the target may be that address, without a port because nothing was dialed.
 func (a Attempt) readTarget() (target, error) {
-	t, err := parseTarget(a.Target)
-	if address, addressErr := netip.ParseAddr(a.Target); addressErr == nil && a.NotPublic != "" {
-		t, err = parseTarget(netip.AddrPortFrom(address, 1).String())
-		t.port = 0
+	address, err := netip.ParseAddr(a.Target)
+	if err != nil || !address.Is4() || a.NotPublic == "" {
+		t, err := parseTarget(a.Target)
+		t.isNonPublic = a.NotPublic != ""
+		return t, err
 	}
-	t.isNonPublic = a.NotPublic != ""
-	return t, err
+
+	if r, reserved := api.DefaultNetworks().FindReserved(toPrefix(address)); reserved {
+		return target{}, fmt.Errorf("%s is reserved for %s", r.Prefix, r.Use)
+	}
+	return target{address: address, isNonPublic: true}, nil
 }
 
 // findIn reports whether a grant covers the target, and which NetworkPolicies
