@@ -30,11 +30,12 @@ import (
 //	<!-- run: retry -->       the same, until the output matches
 //	<!-- run: background -->  the same, but leave the command running
 //	<!-- run: interrupt -->   the same, after Ctrl-C has ended those that were left running
+//	<!-- output -->           wait until the last command that was left running prints it
 //
 // In output, "..." stands for any text, or by itself for any lines, and
 // what varies between runs is ignored.
 // A command must fail if and only if its output has a line that starts with "error".
-var markedBlock = regexp.MustCompile("(?m)^<!-- (file|edit|run)(?:: (.+))? -->\n```\\w*\n((?s).*?)^```$")
+var markedBlock = regexp.MustCompile("(?m)^<!-- (file|edit|run|output)(?:: (.+))? -->\n```\\w*\n((?s).*?)^```$")
 
 // volatile matches hashes, times, durations, addresses, pod names, counters and home directories.
 var volatile = regexp.MustCompile(`\b[0-9a-f]{7,64}\b|pod/[a-z0-9-]+|\d{4}-\d\d-\d\d \d\d:\d\d:\d\d|\b(\d[\d.]*(ms|µs|s|m))+\b|` +
@@ -118,7 +119,7 @@ func testManual(t *testing.T, kubeconfig string) {
 	must(t, err)
 	for _, file := range pages {
 		name := strings.TrimSuffix(filepath.Base(file), ".md")
-		if tutorials[name] != "" || name == platformGuide || !markedBlock.MatchString(readPage(t, name)) {
+		if tutorials[name] != "" || name == platformGuide || name == developGuide || !markedBlock.MatchString(readPage(t, name)) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
@@ -140,6 +141,8 @@ type reader struct {
 	user *syscall.Credential
 	// stops end the commands that were left running, and return their errors.
 	stops []func() error
+	// readOutput returns what the last of those commands has printed.
+	readOutput func() (string, error)
 }
 
 func newReader(t *testing.T) *reader {
@@ -169,6 +172,10 @@ func (r *reader) followText(page string) {
 		if action == "run" && argument == "interrupt" {
 			r.stopCommands()
 			argument = ""
+		}
+		if action == "output" {
+			r.runCommand("the command that was left running", "...\n"+text+"...\n", action)
+			continue
 		}
 		if action == "run" {
 			for _, step := range strings.Split("\n"+text, "\n$ ")[1:] {
@@ -225,7 +232,10 @@ func (r *reader) runCommand(command, want, mode string) {
 		return string(out), err
 	}
 	if mode == "background" {
-		run = r.startCommand(command)
+		r.readOutput = r.startCommand(command)
+	}
+	if mode == "background" || mode == "output" {
+		run = r.readOutput
 	}
 	mustFail := strings.Contains("\n"+want, "\nerror")
 	for deadline := time.Now().Add(3 * time.Minute); ; time.Sleep(500 * time.Millisecond) {

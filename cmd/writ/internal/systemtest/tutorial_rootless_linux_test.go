@@ -27,6 +27,18 @@ func TestTutorialWithRootlessPodman(t *testing.T) {
 		return
 	}
 
+	r := newRootlessReader(t, parts)
+	localSteps, _, _ := strings.Cut(readPage(t, "tutorial"), "\n## 4. ")
+	r.followText(localSteps)
+
+	r.runCommand("id -un", "nobody\n", "")
+	r.runCommand("curl -sS http://demo.localhost:8080", "Visit 2\n", "")
+	r.runCommand("cat ~/output*", "...\nbuild demo/web with podman...\n...\n", "")
+	r.stopCommands()
+}
+
+// newRootlessReader serves the tutorial's images, and returns a reader who is an ordinary user with Podman.
+func newRootlessReader(t *testing.T, parts string) *reader {
 	startShopServices(t, parts)
 	pushStandIns(t, parts, tutorialImages)
 	grantSubordinateIDs(t)
@@ -36,12 +48,5 @@ func TestTutorialWithRootlessPodman(t *testing.T) {
 	harness.WriteFile(t, filepath.Join(r.home, ".config/containers/containers.conf"), podmanSettings)
 	r.becomeUser(nobody)
 	r.runCommand("export DOCKER_HOST=unix://$HOME/absent XDG_RUNTIME_DIR="+createPodmanRuntimeDir(t, nobody), "", "")
-
-	localSteps, _, _ := strings.Cut(readPage(t, "tutorial"), "\n## 4. ")
-	r.followText(localSteps)
-
-	r.runCommand("id -un", "nobody\n", "")
-	r.runCommand("curl -sS http://demo.localhost:8080", "Visit 2\n", "")
-	r.runCommand("cat ~/output*", "...\nbuild demo/web with podman...\n...\n", "")
-	r.stopCommands()
+	return r
 }
