@@ -78,6 +78,8 @@ type Options struct {
 	// HTTPPort and HTTPSPort are where Ingresses are served. The default is the
 	// first available of 80, 8080 and any port, and of 443, 8443 and any port.
 	HTTPPort, HTTPSPort uint16
+	// Ports, if set, keeps the ports of Ingresses and LoadBalancer Services between runs.
+	Ports PortMemory
 	// Proxies are those in front of Ingresses. It may be nil.
 	Proxies *Proxies
 	// APIAddress is the API server's host:port, for pods that depend on the API.

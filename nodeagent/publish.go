@@ -252,7 +252,8 @@ func (p *publisher) ensureServicePort(s *corev1.Service, port dataplane.Port) {
 		numbers, reserved, reason = p.listBalancerPorts(s, port), p.listReserved(port), "LoadBalancerUnavailable"
 	}
 	about := referTo(api.Service, &s.ObjectMeta)
-	if err := p.ensureOpen(port, numbers, reserved); err != nil {
+	name := fmt.Sprintf("LoadBalancer %s/%s:%d/%s", s.Namespace, s.Name, port.Number, port.Protocol)
+	if err := p.ensureRemembered(name, port, numbers, reserved); err != nil {
 		p.warn(about, reason, fmt.Sprintf("cannot publish port %d of the Service: %v", port.Backend.Port.Number, err))
 	} else if !slices.Contains(withFallbacks(port.Number), p.open[port]) {
 		p.warnForCluster(about, "LoadBalancerPortMoved", fmt.Sprintf("port %d is reserved or in use on the node, so it is published as port %d", port.Number, p.open[port]))

@@ -91,7 +91,7 @@ func (p *publisher) publishIngresses(ctx context.Context, served []*networkingv1
 	failures := map[dataplane.Port]error{}
 	for _, port := range p.listIngressPorts(served...) {
 		_, numbers := p.findIngressPort(port.Role)
-		failures[port] = p.ensureOpen(port, numbers, nil)
+		failures[port] = p.ensureRemembered(string(port.Role)+" Ingresses", port, numbers, nil)
 	}
 	r := p.buildRoster("")
 	losers := ingress.FindConflictLosers(served)

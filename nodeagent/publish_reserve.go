@@ -11,6 +11,32 @@ import (
 	"github.com/writ-dev/writ/nodeagent/internal/dataplane"
 )
 
+// PortMemory keeps the ports that the agent has chosen.
+type PortMemory interface {
+	// Recall returns the port that was last remembered under a name, or 0.
+	Recall(name string) int32
+	// Remember records a port that is now open.
+	Remember(name string, port int32)
+}
+
+// ensureRemembered is ensureOpen for a named port. If there is a choice, it prefers the
+// number of the last run.
+func (p *publisher) ensureRemembered(name string, port dataplane.Port, numbers []int32, reserved []dataplane.Range) error {
+	memory := p.a.o.Ports
+	if memory == nil || len(numbers) == 1 || p.open[port] != 0 {
+		return p.ensureOpen(port, numbers, reserved)
+	}
+
+	if last := memory.Recall(name); last != 0 {
+		numbers = append([]int32{last}, numbers...)
+	}
+	err := p.ensureOpen(port, numbers, reserved)
+	if err == nil {
+		memory.Remember(name, p.open[port])
+	}
+	return err
+}
+
 // withFallbacks lists the ports to try for one that may be privileged or in use:
 // itself, 8080 for 80 and the like, then any free port.
 func withFallbacks(port int32) []int32 {

@@ -19,7 +19,7 @@ type Edition int
 
 // Edition2027 makes apps drain before they stop, gives their ports a readiness check,
 // and restarts the readers of a changed ConfigMap or Secret. It also makes every command take
-// a path's project, target and cluster from writ.yaml.
+// a path's project, target and cluster from writ.yaml, and writ up keep its data between runs.
 const Edition2027 Edition = 2027
 
 // editions are the valid editions, oldest first.

@@ -31,6 +31,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/custom"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/policy"
 	"github.com/writ-dev/writ/cluster/rbac"
 	"github.com/writ-dev/writ/cluster/store"
@@ -81,6 +82,9 @@ type Options struct {
 	// longest unchanged go first, and all that EventTTL (1 hour when 0) is over.
 	MaxEvents int
 	EventTTL  time.Duration
+	// ProposeNodePort, if set, returns the node port to try first for a port of a Service, or 0.
+	// It is also called for dry runs.
+	ProposeNodePort func(service object.Key, port int32) int32
 	// Logger may be nil.
 	Logger *slog.Logger
 }

@@ -109,7 +109,7 @@ func (t *tx) allocateService(k api.Kind, next, live object.Object, tree map[stri
 	if err := t.serviceIP(k, next.Key(), uid, spec); err != nil {
 		return err
 	}
-	if err := t.servicePorts(k, next.Name(), uid, spec); err != nil {
+	if err := t.servicePorts(k, next.Key(), uid, spec); err != nil {
 		return err
 	}
 	if live.IsZero() {
@@ -163,7 +163,8 @@ func (t *tx) isServiceAddress(ip string) bool {
 	return services.Contains(a.Next()) && !a.Less(addressAt(services, firstClusterIP))
 }
 
-func (t *tx) servicePorts(k api.Kind, name, uid string, spec map[string]any) error {
+func (t *tx) servicePorts(k api.Kind, key object.Key, uid string, spec map[string]any) error {
+	name := key.Name
 	list, _ := spec["ports"].([]any)
 	for i, p := range list {
 		port, _ := p.(map[string]any)
@@ -177,7 +178,7 @@ func (t *tx) servicePorts(k api.Kind, name, uid string, spec map[string]any) err
 		path := ".spec.ports[" + strconv.Itoa(i) + "].nodePort"
 		switch n := number(port["nodePort"]); {
 		case n == 0:
-			free, err := t.pick(nodePortPool, uid+"/"+strconv.Itoa(i))
+			free, err := t.pickNodePort(key, number(port["port"]), uid+"/"+strconv.Itoa(i))
 			if err != nil {
 				return err
 			}
@@ -190,4 +191,14 @@ func (t *tx) servicePorts(k api.Kind, name, uid string, spec map[string]any) err
 		}
 	}
 	return nil
+}
+
+func (t *tx) pickNodePort(service object.Key, port int, seed string) (string, error) {
+	if propose := t.r.o.ProposeNodePort; propose != nil {
+		n := int(propose(service, int32(port)))
+		if _, isTaken := t.holder(nodePortPool, strconv.Itoa(n)); !isTaken && n >= firstNodePort && n <= lastNodePort {
+			return strconv.Itoa(n), nil
+		}
+	}
+	return t.pick(nodePortPool, seed)
 }

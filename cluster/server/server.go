@@ -58,6 +58,7 @@ import (
 	"github.com/writ-dev/writ/cluster/internal/membership"
 	"github.com/writ-dev/writ/cluster/internal/transfer"
 	"github.com/writ-dev/writ/cluster/metrics"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/registry"
 	"github.com/writ-dev/writ/cluster/seal"
 	"github.com/writ-dev/writ/cluster/store"
@@ -126,6 +127,9 @@ type Options struct {
 	// Observe makes observe mode the default for namespaces: undeclared connections
 	// are allowed and recorded. The setting is not stored.
 	Observe bool
+	// ProposeNodePort, if set, returns the node port to try first for a port of a Service, or 0.
+	// It is also called for dry runs.
+	ProposeNodePort func(service object.Key, port int32) int32
 	// Networks are the cluster's address ranges, which are stored. A zero range keeps
 	// the stored one, or else the default.
 	Networks api.Networks
@@ -292,7 +296,7 @@ func (s *Server) openParts(ctx context.Context, r reach) (*parts, error) {
 	}
 	atomicfile.RemoveLeftovers(s.o.Data)
 	atomicfile.RemoveLeftovers(s.pkiDir())
-	if p.registry, err = registry.New(registry.Options{Store: p.state, Proposer: p.node, Logger: s.o.Logger}); err == nil {
+	if p.registry, err = registry.New(registry.Options{Store: p.state, Proposer: p.node, ProposeNodePort: s.o.ProposeNodePort, Logger: s.o.Logger}); err == nil {
 		err = s.openCredentials(p)
 	}
 	if err != nil {

@@ -19,6 +19,7 @@ programs and environments. Each environment is a separate release. All fields ar
   name: shop
   edition: 2027                            # apps drain and get a readiness check; changed
                                            # ConfigMaps and Secrets restart their readers;
+                                           # writ up keeps data between runs;
                                            # render takes the environment's target, and
                                            # --unit leaves the other units installed
   namespace: shop                          # default namespace

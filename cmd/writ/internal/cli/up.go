@@ -34,7 +34,10 @@ exit code. It gets KUBECONFIG, WRIT_KUBECONFIG, WRIT_URL_NAME for each published
 Service, and WRIT_URL if there is only one URL. The run starts without data and keeps none,
 unless --data is set. If the application does not become ready, the exit code is 1.
 
-Requires Linux, but neither root nor a daemon. Only images persist unless --data is set.
+The URLs stay the same between runs. With edition 2027 in writ.yaml, so does the data of each
+environment, until --reset or --delete-data deletes it. Without the edition, only --data keeps it.
+
+Requires Linux, but neither root nor a daemon.
 Where the machine forbids pods, print the fix, run only the control plane, and exit with 1.
 
 Commands such as 'writ get', 'writ logs' and 'writ apply' find the cluster of their
@@ -73,12 +76,12 @@ it.`,
 			if err := checkUpFlags(cmd, o, a.cluster.Context, localFlags); err != nil {
 				return err
 			}
+			if err := checkUpMode(cmd, o, len(command) > 0); err != nil {
+				return err
+			}
 			if len(command) > 0 {
-				err := rejectFlags(cmd, "--%s cannot be used with a command", "watch", "until-ready")
-				if err == nil {
-					o.Command, err = devloop.FindCommand(a.ui, command)
-				}
-				if err != nil {
+				var err error
+				if o.Command, err = devloop.FindCommand(a.ui, command); err != nil {
 					return err
 				}
 			}
@@ -99,7 +102,9 @@ it.`,
 	}
 
 	f := cmd.Flags()
-	f.StringVar(&o.Data, "data", "", "persist cluster state and volumes in this directory (default: discard them on exit)")
+	f.StringVar(&o.Data, "data", "", "persist cluster state and volumes in this directory (default: with edition 2027 in the state directory, or else not at all)")
+	f.BoolVar(&o.Reset, "reset", false, "delete the data of earlier runs, and start afresh")
+	f.BoolVar(&o.DeleteData, "delete-data", false, "delete the data of earlier runs, and exit")
 	f.StringVar(&o.Listen, "listen", "127.0.0.1:0", "address to serve the API on; port 0 picks a free port")
 	f.BoolVar(&o.Observe, "observe", false, observeUsage)
 	registerNotifyHostFlag(f, "sync-", &o.NotifyHosts)
@@ -119,7 +124,7 @@ it.`,
 	f.BoolVarP(&o.Watch, "watch", "w", false, "build, plan and apply again on each save")
 	f.Var(&optionalInt{&o.MaxDeletes}, "allow-deletes", "maximum number of objects that one apply may prune or replace (default: a save may not delete all or most of the release)")
 	aliasFlag(cmd, "allow-deletes", "max-deletes")
-	f.BoolVar(&o.DeleteClaims, "delete-claims", false, "with --data or --watch, prune PersistentVolumeClaims removed from the project, and their data")
+	f.BoolVar(&o.DeleteClaims, "delete-claims", false, "with kept data or --watch, prune PersistentVolumeClaims removed from the project, and their data")
 	f.StringArrayVar(&o.AllowReplace, "allow-replace", nil, allowReplaceUsage)
 
 	f.StringVar(&a.cluster.Context, "context", "", "run a temporary copy in this kubeconfig context, instead of in a local cluster")
@@ -137,6 +142,18 @@ func splitUpArguments(cmd *cobra.Command, args []string) (dirs, command []string
 		return args, nil
 	}
 	return args[:dash], args[dash:]
+}
+
+func checkUpMode(cmd *cobra.Command, o localcluster.Options, hasCommand bool) error {
+	switch {
+	case hasCommand && o.Reset && o.Data == "":
+		return terminal.UsageError("--reset needs --data here, since a run with a command starts without data anyway")
+	case hasCommand:
+		return rejectFlags(cmd, "--%s cannot be used with a command", "watch", "until-ready", "delete-data")
+	case o.DeleteData:
+		return rejectFlags(cmd, "--%s cannot be used with --delete-data, which starts nothing", "watch", "until-ready")
+	}
+	return nil
 }
 
 func checkUpFlags(cmd *cobra.Command, o localcluster.Options, context string, localFlags []string) error {

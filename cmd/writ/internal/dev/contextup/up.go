@@ -223,6 +223,9 @@ func (s *session) buildOptions(isFirst bool) deploy.Options {
 func (s *session) run(ctx context.Context) error {
 	s.forwarder = forward.New(s.copy.Cluster.Direct, func(message string) { s.UI.Step("warning", "%s", message) })
 	defer s.forwarder.Close()
+	if s.options.Command == nil { // a command gets its URLs, and may run beside another writ up
+		s.forwarder.Ports = devloop.OpenPorts(s.UI, s.copy.Project.Dir, "forwarded-ports.json")
+	}
 	s.monitor = devloop.Monitor{Client: s.copy.Cluster.Direct, Namespace: s.copy.Namespace}
 
 	var probe sync.WaitGroup
@@ -253,7 +256,7 @@ func (s *session) run(ctx context.Context) error {
 	}
 
 	c := s.copy.Cluster // the page comes before the wait, which it can explain
-	stopPage, err := s.page.Start(ctx, s.UI, ui.Options{Client: c.Client, Direct: c.Direct, Namespace: s.copy.Namespace, Home: s.copy.Namespace, Kubernetes: c.IsKubernetes()})
+	stopPage, err := s.page.Start(ctx, s.UI, s.forwarder.Ports, ui.Options{Client: c.Client, Direct: c.Direct, Namespace: s.copy.Namespace, Home: s.copy.Namespace, Kubernetes: c.IsKubernetes()})
 	if err != nil {
 		return err
 	}

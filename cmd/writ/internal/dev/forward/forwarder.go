@@ -13,6 +13,7 @@ import (
 	"net"
 
 	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cmd/writ/internal/dev/published"
 )
 
 // portKey identifies a Port.
@@ -30,6 +31,9 @@ func (p Port) key() portKey {
 // Forwarder forwards local ports to the pods of Services. Its methods must not be called
 // concurrently.
 type Forwarder struct {
+	// Ports, if set, keeps the local ports the same between runs.
+	Ports *published.PortMemory
+
 	client   *client.Client
 	warnings *warningLimiter
 	proxies  map[portKey]*proxy
@@ -70,7 +74,7 @@ func (f *Forwarder) Update(ctx context.Context, ports []Port) (opened []string, 
 			continue
 		}
 
-		listener, err := listenLocally(ctx, port.Port)
+		listener, err := f.listen(ctx, port)
 		if err != nil {
 			failures = append(failures, fmt.Errorf("forward %s: %w", key, err))
 			continue

@@ -2,6 +2,8 @@ package forward
 
 import (
 	"cmp"
+	"context"
+	"net"
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -23,4 +25,14 @@ func (f *Forwarder) ListAddresses(ports []Port) (addresses []published.Address) 
 		})
 	}
 	return addresses
+}
+
+// listen prefers the local port of the last run.
+func (f *Forwarder) listen(ctx context.Context, port Port) (net.Listener, error) {
+	name := "Service " + port.key().String()
+	listener, err := listenLocally(ctx, cmp.Or(f.Ports.Recall(name), port.Port))
+	if err == nil {
+		f.Ports.Remember(name, int32(listener.Addr().(*net.TCPAddr).Port))
+	}
+	return listener, err
 }

@@ -45,6 +45,8 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 	isNewDir := errors.Is(err, fs.ErrNotExist)
 
 	options := server.Options{Data: data, Listen: o.Listen, Observe: o.Observe, Networks: o.Networks, Monitoring: o.Monitoring, LocalNode: defaultNodeName(), Version: host.Version(), Logger: o.Logger}
+	ports := &nodePorts{memory: o.ports, chosen: map[string]int32{}}
+	options.ProposeNodePort = ports.propose
 	restrictions := gitops.Restrictions{AllowUnconfined: confine.IsWaived(), NotifyHosts: o.NotifyHosts}
 	gitops.AddCanarySweeper(&options)
 	if err := gitops.AddToServer(&options, true, restrictions); err != nil {
@@ -75,7 +77,7 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 
 	// The directory holds the cluster's keys, and is often in the project's repository.
 	if isNewDir {
-		if err := os.WriteFile(filepath.Join(data, ".gitignore"), []byte("*\n"), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(data, ignoreFile), []byte(ignoreText), 0o644); err != nil {
 			return nil, err
 		}
 	}
@@ -90,6 +92,10 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 	c.stops = append(c.stops, func() error { c.client.Close(); return nil })
 	if o.restriction != nil {
 		return c, markPodsStopped(ctx, c.client, s.LocalNode(), o.restriction)
+	}
+
+	if err := ports.moveTaken(ctx, c.client); err != nil {
+		return c, err
 	}
 
 	o.Kubeconfig, o.Name, o.Dir = s.NodeKubeconfig(), s.LocalNode(), filepath.Join(run.path, "node")

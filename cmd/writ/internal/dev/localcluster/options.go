@@ -13,6 +13,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/devloop"
+	"github.com/writ-dev/writ/cmd/writ/internal/dev/published"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/subset"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/undeclared"
 	"github.com/writ-dev/writ/nodeagent"
@@ -54,6 +55,8 @@ type AgentOptions struct {
 	waiting  func(error)
 	// historyDir is that of nodeagent.Options.
 	historyDir string
+	// ports is nil unless the ports are kept between runs.
+	ports *published.PortMemory
 }
 
 // Options are the flags of writ up.
@@ -71,11 +74,15 @@ type Options struct {
 	Select subset.Options
 	// Command, if set, runs once the project is ready, and its end stops the cluster.
 	Command *devloop.Command
+	// Reset deletes the data of earlier runs first. DeleteData does only that.
+	Reset, DeleteData bool
 	// Watch applies the project again after each save.
 	Watch bool
 	// MaxDeletes is as in apply.Consent, but nil sets no limit for the first apply.
 	MaxDeletes *int
 
+	// isResumed says that Data has the state of an earlier run.
+	isResumed bool
 	// restriction is why pods cannot run, or nil.
 	restriction *sandbox.Restriction
 	// builds is nil unless the command has entered a user namespace.

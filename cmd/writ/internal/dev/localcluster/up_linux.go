@@ -44,6 +44,7 @@ func Up(ctx context.Context, ui *terminal.Printer, config project.Config, o Opti
 		if !sandbox.Privileged() {
 			return rerunWithBuildWorker(o.Command)
 		}
+	case o.DeleteData: // it needs no pods
 	case o.UntilReady, o.Command != nil:
 		return newUpError("no pod can run", o.restriction)
 	default:
@@ -54,7 +55,7 @@ func Up(ctx context.Context, ui *terminal.Printer, config project.Config, o Opti
 	defer stop()
 
 	err := runProject(ctx, ui, config, o)
-	if err == nil && o.restriction != nil {
+	if err == nil && o.restriction != nil && !o.DeleteData {
 		return newUpError("no pod ran", o.restriction)
 	}
 	return err
@@ -91,6 +92,10 @@ func runProject(ctx context.Context, ui *terminal.Printer, config project.Config
 	}
 	defer func() { err = errors.Join(err, run.close()) }()
 
+	if o.DeleteData {
+		return deleteSelectedData(ctx, ui, p, o.Data)
+	}
+
 	w := newWatcher(ui, config, o)
 	if o.Watch {
 		w.TakeSnapshot(ctx, p)
@@ -101,13 +106,21 @@ func runProject(ctx context.Context, ui *terminal.Printer, config project.Config
 	}
 	w.TrackReads(e.Bundle)
 	_, run.namespace = p.Release(e.Spec)
+	if err := o.prepareData(ui, p, e.Spec.Name); err != nil {
+		return err
+	}
+	if o.Command == nil || o.Data != "" { // a temporary run leaves nothing behind
+		o.ports = devloop.OpenPorts(ui, p.Dir, "ports.json")
+	}
+	w.options = o
+
 	begin := time.Now()
 	gctuning.Stay()
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	cluster, err := startCluster(ctx, fail, run, o)
 	if err != nil {
-		return err
+		return o.suggestReset(err)
 	}
 	defer func() { err = errors.Join(err, cluster.stop()) }()
 	w.client = cluster.client
@@ -169,7 +182,12 @@ func printCluster(ui *terminal.Printer, c *client.Client, o Options, startup tim
 	} else {
 		ui.Step("cluster", "%s  without a node", c.URL())
 	}
-	if o.Data == "" && o.Command == nil {
+	switch {
+	case o.isResumed:
+		ui.Step("data", "resumed from %s; --reset starts afresh", o.Data)
+	case o.Data != "":
+		ui.Step("data", "kept in %s until you pass --reset", o.Data)
+	case o.Command == nil:
 		ui.Step("data", "cluster state and volume data will not survive this run; use --data DIR to keep them")
 	}
 	if remedy := sandbox.UserRemedy(); remedy != "" && o.restriction == nil {
@@ -253,13 +271,13 @@ func (w *watcher) commitEnvironment(ctx context.Context, p *project.Project, e p
 	}
 	change, err := deploy.NewLocalCluster(ui, w.client).PlanEnvironment(ctx, p, e, apply.Options{Adopt: true, ForceFields: []string{"all"}, AllowReplace: o.AllowReplace, Observe: o.Observe, SkipCanaries: true})
 	if err != nil {
-		return nil, err
+		return nil, o.suggestReset(err)
 	}
 	fmt.Fprintln(ui.Out)
 	change.Plan.Print(ui.Out, ui.Color)
 	fmt.Fprintln(ui.Out)
 	if err := change.CheckClaimsStay(o.DeleteClaims); err != nil {
-		return nil, err
+		return nil, o.suggestReset(err)
 	}
 	consent.DeleteData = o.DeleteClaims
 	consent.Interrupt = true // protectAvailability is about the environment's cluster, not this local one
@@ -275,6 +293,9 @@ func (w *watcher) commitEnvironment(ctx context.Context, p *project.Project, e p
 	}
 	w.monitor.Change = change
 	if _, err := change.Commit(ctx, deploy.Options{Timeout: o.Timeout, FailsOnCrashLoop: o.Command != nil}, consent); err != nil {
+		if isRefusedChange(err) {
+			err = o.suggestReset(err)
+		}
 		return nil, err
 	}
 	ui.Step("applied", "revision %d, one transaction", change.Revision())

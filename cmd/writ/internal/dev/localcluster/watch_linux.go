@@ -35,7 +35,7 @@ func newWatcher(out *terminal.Printer, config project.Config, o Options) *watche
 }
 
 func (w *watcher) startPage(ctx context.Context) (stop func(), err error) {
-	return w.page.Start(ctx, w.UI, ui.Options{Client: w.client, Direct: w.client, Home: "default"})
+	return w.page.Start(ctx, w.UI, w.options.ports, ui.Options{Client: w.client, Direct: w.client, Home: "default"})
 }
 
 // awaitChange returns nil if change is.
