@@ -4,9 +4,15 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
 )
 
@@ -41,6 +47,46 @@ func (s *server) readLogs(ctx context.Context, r request) (view, error) {
 		v.addRow(cell{Text: l.Time.Local().Format(time.Stamp), Class: "dim"}, linkPod(r.Key, l.Pod), cell{Text: formatLine(l.Text)})
 	}
 	return v, err
+}
+
+// readFailure shows the output of a failing workload's newest crash, or else its logs. It is
+// empty for any other workload.
+func (s *server) readFailure(ctx context.Context, r request) (v view, _ error) {
+	owned, err := s.listOwned(ctx, r.Key)
+	if err != nil {
+		return v, err
+	}
+
+	state := converge.Of(owned[0], converge.View{Objects: owned}).State
+	if state == converge.Done {
+		return v, nil
+	}
+
+	pods := slices.DeleteFunc(owned, func(o object.Object) bool { return !api.Pod.Is(o) })
+	slices.SortStableFunc(pods, func(a, b object.Object) int {
+		return strings.Compare(b.Meta().CreationTimestamp, a.Meta().CreationTimestamp)
+	})
+	for _, o := range pods {
+		pod, err := api.Decode[corev1.Pod](o)
+		if err != nil {
+			return v, err
+		}
+
+		for _, crash := range apply.ReadCrashLogs(ctx, s.Direct, pod) {
+			v.addRow(cell{Text: crash.Title, Class: "dim"})
+			for _, line := range crash.Lines {
+				v.addRow(cell{Text: formatLine([]byte(line))})
+			}
+		}
+		if len(v.Rows) > 0 {
+			return v, nil
+		}
+	}
+
+	if state.Trouble() {
+		return s.readLogs(ctx, request{Key: r.Key})
+	}
+	return v, nil
 }
 
 // readDeletedPods links to the logs that outlive their pods, newest first.

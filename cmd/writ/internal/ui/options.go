@@ -30,6 +30,8 @@ type Options struct {
 	Kubernetes      bool
 	// Prometheus is the server to query on Kubernetes. Its address may be empty.
 	Prometheus client.PrometheusServer
+	// ListURLs, if set, returns the application's current URLs.
+	ListURLs func() []URL
 	// LoadProject is nil without a project. Its bundle must have classified inputs.
 	LoadProject func(context.Context) (*Project, error)
 }

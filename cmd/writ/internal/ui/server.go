@@ -135,7 +135,7 @@ func (s *server) servePage(w http.ResponseWriter, r *http.Request, path string) 
 func (s *server) findPage(path string) (p page, ok bool) {
 	switch path {
 	case "":
-		return page{Title: "Workloads", Sections: []section{{"alerts", "Alerts", "", s.readAlerts}, {"workloads", "Workloads", "", s.readWorkloads}}}, true
+		return page{Title: "Workloads", Sections: []section{{"urls", "Open the app", "", s.readURLs}, {"alerts", "Alerts", "", s.readAlerts}, {"workloads", "Workloads", "", s.readWorkloads}}}, true
 	case "workflows":
 		return page{Title: "Workflows", Sections: []section{{"workflows", "Workflows", "", s.readWorkflows}}}, true
 	case "cluster":
@@ -172,6 +172,9 @@ func (s *server) findPage(path string) (p page, ok bool) {
 		if p.Key.Kind == api.CronJob.Kind || p.Key.Kind == api.Job.Kind {
 			p.Sections = slices.Insert(p.Sections, 1, section{"workflows", "Workflows", "slow", s.readParentWorkflows})
 		}
+
+		// page.css hides these sections while they have no rows.
+		p.Sections = slices.Insert(p.Sections, 0, section{"failure", "Logs of the failure", "", s.readFailure}, section{"urls", "Open the app", "", s.readURLs})
 	}
 	return p, true
 }

@@ -256,7 +256,7 @@ func TestTenantSeesItsNamespace(t *testing.T) {
 	expect(t, getPage(root, "a/Deployment/mine")+getPage(root, "releases"), "It has no pods", "!Unavailable")
 	foreign, _ := new(server).findPage("default/Deployment/theirs")
 	for _, s := range foreign.Sections {
-		if s.ID != "revisions" && s.ID != "settings" {
+		if s.ID != "revisions" && s.ID != "settings" && s.ID != "urls" {
 			expect(t, get(root+"default/Deployment/theirs?section="+s.ID), "Unavailable")
 		}
 	}

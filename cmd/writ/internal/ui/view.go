@@ -54,6 +54,8 @@ type cell struct {
 	Text, Detail string
 	// Link is a path below the root.
 	Link string
+	// URL is a link to the application.
+	URL string
 	// Class is a tone, "code" or "dim".
 	Class string
 }

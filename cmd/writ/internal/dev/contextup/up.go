@@ -352,6 +352,7 @@ func (s *session) forwardPorts(ctx context.Context, c *copies.Copy) error {
 	slices.SortStableFunc(ports, func(a, b forward.Port) int { return len(a.Path) - len(b.Path) })
 	opened, err := s.forwarder.Update(ctx, ports)
 	s.addresses = s.forwarder.ListAddresses(ports)
+	s.page.SetAddresses(s.addresses)
 	for _, line := range opened {
 		s.UI.Step("open", "%s", line)
 	}

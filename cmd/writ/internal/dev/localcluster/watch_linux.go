@@ -59,6 +59,7 @@ func (w *watcher) reportReadiness(ctx context.Context, change *deploy.Change, b 
 // printAddresses prints the addresses that are new, and returns all.
 func (w *watcher) printAddresses(ctx context.Context, b *render.Bundle) ([]published.Address, error) {
 	addresses, err := published.List(ctx, w.client, b.Documents)
+	w.page.SetAddresses(addresses)
 	for _, a := range addresses {
 		w.UI.StepOnce("open", a.String())
 	}
