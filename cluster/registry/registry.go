@@ -85,6 +85,9 @@ type Options struct {
 	// ProposeNodePort, if set, returns the node port to try first for a port of a Service, or 0.
 	// It is also called for dry runs.
 	ProposeNodePort func(service object.Key, port int32) int32
+	// BalancerSeed, if set, makes the cluster IP of a LoadBalancer Service depend only on the seed
+	// and the Service's name. A node on loopback derives the Service's address from that IP.
+	BalancerSeed string
 	// Logger may be nil.
 	Logger *slog.Logger
 }

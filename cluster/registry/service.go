@@ -142,10 +142,15 @@ func (t *tx) serviceIP(k api.Kind, key object.Key, uid string, spec map[string]a
 	case ip == "None":
 	case ip == api.APIServiceIP && key == api.Service.Key(api.APIServiceNamespace, api.APIServiceName):
 	case ip == "":
-		free, err := t.pick(t.clusterIPPool(), uid)
+		seed := uid
+		if t.r.o.BalancerSeed != "" && spec["type"] == "LoadBalancer" {
+			seed = t.r.o.BalancerSeed + key.String()
+		}
+		free, err := t.pick(t.clusterIPPool(), seed)
 		if err != nil {
 			return err
 		}
+		t.record(t.clusterIPPool(), free, uid)
 		ip = free
 	case !t.isServiceAddress(ip):
 		p := t.clusterIPPool()

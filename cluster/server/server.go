@@ -130,6 +130,9 @@ type Options struct {
 	// ProposeNodePort, if set, returns the node port to try first for a port of a Service, or 0.
 	// It is also called for dry runs.
 	ProposeNodePort func(service object.Key, port int32) int32
+	// BalancerSeed, if set, makes the cluster IP of a LoadBalancer Service depend only on the seed
+	// and the Service's name. A node on loopback derives the Service's address from that IP.
+	BalancerSeed string
 	// Networks are the cluster's address ranges, which are stored. A zero range keeps
 	// the stored one, or else the default.
 	Networks api.Networks
@@ -296,7 +299,7 @@ func (s *Server) openParts(ctx context.Context, r reach) (*parts, error) {
 	}
 	atomicfile.RemoveLeftovers(s.o.Data)
 	atomicfile.RemoveLeftovers(s.pkiDir())
-	if p.registry, err = registry.New(registry.Options{Store: p.state, Proposer: p.node, ProposeNodePort: s.o.ProposeNodePort, Logger: s.o.Logger}); err == nil {
+	if p.registry, err = registry.New(registry.Options{Store: p.state, Proposer: p.node, ProposeNodePort: s.o.ProposeNodePort, BalancerSeed: s.o.BalancerSeed, Logger: s.o.Logger}); err == nil {
 		err = s.openCredentials(p)
 	}
 	if err != nil {

@@ -47,6 +47,7 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 	options := server.Options{Data: data, Listen: o.Listen, Observe: o.Observe, Networks: o.Networks, Monitoring: o.Monitoring, LocalNode: defaultNodeName(), Version: host.Version(), Logger: o.Logger}
 	ports := &nodePorts{memory: o.ports, chosen: map[string]int32{}}
 	options.ProposeNodePort = ports.propose
+	options.BalancerSeed = run.path
 	restrictions := gitops.Restrictions{AllowUnconfined: confine.IsWaived(), NotifyHosts: o.NotifyHosts}
 	gitops.AddCanarySweeper(&options)
 	if err := gitops.AddToServer(&options, true, restrictions); err != nil {
