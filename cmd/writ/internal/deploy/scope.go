@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -46,7 +47,9 @@ func (f Connector) FindProjectScope(ctx context.Context, c *Cluster, namespace, 
 	if !isNamed {
 		scope.Namespaces = release.Namespaces
 	}
-	scope.ListObjects = func(ctx context.Context) ([]object.Key, error) { return c.listInventory(ctx, release.ReleaseName) }
+	scope.ListObjects = func(ctx context.Context) ([]object.Key, error) {
+		return c.listWithHooks(ctx, release.ReleaseName, scope.Namespaces)
+	}
 	return scope, nil
 }
 
@@ -111,6 +114,30 @@ func (f Connector) listReleases(ctx context.Context, home string, isFixed bool) 
 		releases = append(releases, RunningRelease{ReleaseName: ReleaseName{namespace, name}, Environment: e.Name})
 	}
 	return releases, nil
+}
+
+// listWithHooks returns a release's objects, and the Jobs and pods that it has run as hooks.
+func (c *Cluster) listWithHooks(ctx context.Context, name ReleaseName, namespaces []string) ([]object.Key, error) {
+	keys, err := c.listInventory(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, namespace := range namespaces {
+		for _, kind := range []api.Kind{api.Job, api.Pod} {
+			list, err := c.Direct.List(ctx, kind, api.ListOptions{Namespace: namespace})
+			if err != nil {
+				return keys, fmt.Errorf("list the hooks: %w", err)
+			}
+
+			for _, o := range list.Items {
+				if o.Controller() == nil && strings.HasPrefix(o.Meta().Annotations[api.AnnotationHookRun], name.Namespace+"/"+name.Name+"/") {
+					keys = append(keys, o.Key())
+				}
+			}
+		}
+	}
+	return keys, nil
 }
 
 func (c *Cluster) listInventory(ctx context.Context, name ReleaseName) (keys []object.Key, _ error) {
