@@ -97,7 +97,8 @@ var (
 
 // checkInvocation reports an unknown command or flag in the words after "writ".
 func checkInvocation(root *cobra.Command, line string) error {
-	line, _, _ = strings.Cut(line, "  ") // an explanation may follow
+	line, _, _ = strings.Cut(line, "  ")   // an explanation may follow
+	line, _, _ = strings.Cut(line, " -- ") // so may the command of another program
 	cmd, rest, err := root.Find(strings.Fields(strings.TrimPrefix(line, "help ")))
 	if err != nil || cmd.HasSubCommands() && len(rest) > 0 && unicode.IsLower(rune(rest[0][0])) {
 		return errors.New("unknown command")
