@@ -188,7 +188,7 @@ func planRestart(v *view, u unit, state *variables, now time.Time) ([]api.Operat
 	for _, pod := range state.stale {
 		isFromTemplate := func(annotation string) bool { return pod.Annotations[annotation] == template.Annotations[annotation] }
 		isReplaceable := selector.Matches(labels.Set(pod.Labels)) // an apply removes the pods of an earlier selector
-		if pod.DeletionTimestamp == nil && isReplaceable && isFromTemplate(api.AnnotationVariables) {
+		if pod.DeletionTimestamp == nil && isReplaceable && !isOfJob(pod) && isFromTemplate(api.AnnotationVariables) {
 			state.restarting++
 			isDue = isDue || isFromTemplate(api.AnnotationRestarted)
 		}
@@ -204,6 +204,12 @@ func planRestart(v *view, u unit, state *variables, now time.Time) ([]api.Operat
 		"spec":     map[string]any{"template": map[string]any{"metadata": map[string]any{"annotations": annotations}}},
 	})
 	return []api.Operation{{Action: api.ActionApply, Object: patch, UID: workload.Meta().UID, FieldManager: api.ManagerBindings, Force: true}}, err
+}
+
+// isOfJob reports whether a pod belongs to a Job, such as a one-off task of its workload.
+func isOfJob(pod *corev1.Pod) bool {
+	owner := metav1.GetControllerOfNoCopy(pod)
+	return owner != nil && owner.Kind == api.Job.Kind
 }
 
 // findRestartable returns a unit's workload, if a change of its template replaces its pods.

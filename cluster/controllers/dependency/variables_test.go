@@ -70,3 +70,25 @@ func TestPodsOfEarlierSelectorAreNotRestarted(t *testing.T) {
 		t.Errorf("the Dependency waits for a restart that no controller can make: %s", found.Message)
 	}
 }
+
+func TestTaskDoesNotRestartItsWorkload(t *testing.T) {
+	c := newClassCluster(t)
+	const template = `{apiVersion: %s, kind: %s, metadata: {name: task, namespace: d, %s, ownerReferences: [{%s, uid: %s}]}, spec: %s}`
+	const podSpec = `{restartPolicy: Never, nodeName: node, containers: [{name: c, image: i}]}`
+
+	web := c.get(api.Deployment.Key("d", "web")).Meta().UID
+	c.make(fmt.Sprintf(template, "batch/v1", "Job", "annotations: {writ.dev/acts-for: Deployment/web}", "apiVersion: apps/v1, kind: Deployment, name: web", web, "{template: {spec: "+podSpec+"}}"))
+	job := c.get(api.Job.Key("d", "task")).Meta().UID
+	c.make(fmt.Sprintf(template, "v1", "Pod", "labels: {app: web}", "apiVersion: batch/v1, kind: Job, name: task, controller: true", job, podSpec))
+	c.until("the start of the task", func() bool { return c.isGranted(api.Pod.Key("d", "task")) })
+
+	c.bindInstance()
+	var conditions []metav1.Condition
+	c.until("the status of the bound Dependency", func() bool {
+		conditions = decode[api.Dependency](t, c.get(api.DependencyKind.Key("d", "db"))).Status.Conditions
+		return len(conditions) > 0 && conditions[0].Reason != access.ReasonNotBound
+	})
+	if found := meta.FindStatusCondition(conditions, api.ConditionRestarting); found != nil {
+		t.Errorf("the Dependency waits for a pod that no restart replaces: %s", found.Message)
+	}
+}
