@@ -51,6 +51,10 @@ func countGrant(g *api.GrantSpec, pods tenants, counts map[network.Edge]network.
 			Namespace: g.ConsumerNamespace, Consumer: g.Consumer, Declared: g.Dependency != "",
 			Target: fmt.Sprintf("%s/%s:%d", g.ServiceNamespace, g.ServiceName, p.Port),
 		}
+		if p.Port == 0 {
+			c.Target = fmt.Sprintf("%s/%s:%s", g.ServiceNamespace, g.ServiceName, api.AnyPort)
+		}
+
 		// The rules of this one port are its edges.
 		one := *g
 		one.Ports = []api.GrantPort{p}

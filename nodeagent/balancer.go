@@ -33,7 +33,7 @@ func (b *builder) balance(to *balancer, g *api.GrantSpec, p api.GrantPort, ready
 
 	to.grants++
 	for _, e := range slices.Concat(p.Endpoints, p.NotReady) {
-		if end, ok := b.endpoint(e); ok {
+		if end, ok := b.endpoint(p, e); ok {
 			to.allowedBy[end]++
 		}
 	}

@@ -128,7 +128,7 @@ func (b *builder) add(g *api.GrantSpec) {
 		}
 		port := dns.Port{Name: p.Name, Protocol: strings.ToLower(proto.String()), Port: uint16(p.Port)}
 		for _, e := range p.Endpoints {
-			if end, ok := b.endpoint(e); ok {
+			if end, ok := b.endpoint(p, e); ok {
 				port.Endpoints = append(port.Endpoints, end)
 				if e.Hostname != "" && !virtual.IsValid() {
 					name.Hosts[e.Hostname] = end.Addr()
@@ -164,9 +164,10 @@ func (b *builder) add(g *api.GrantSpec) {
 }
 
 // endpoint parses an endpoint, unless its address belongs to another pod now.
-func (b *builder) endpoint(e api.GrantEndpoint) (netip.AddrPort, bool) {
+func (b *builder) endpoint(p api.GrantPort, e api.GrantEndpoint) (netip.AddrPort, bool) {
 	ip, err := netip.ParseAddr(e.IP)
-	if err != nil || e.Port < 1 || e.Port > 65535 {
+	isAnyPort := p.Port == 0 && e.Port == 0
+	if err != nil || (e.Port < 1 && !isAnyPort) || e.Port > 65535 {
 		return netip.AddrPort{}, false
 	}
 	_, ok := b.pods.holds(ip, e.PodUID)
@@ -191,7 +192,7 @@ func (b *builder) edges(g *api.GrantSpec, p api.GrantPort, proto network.Protoco
 		}
 		for _, list := range [][]api.GrantEndpoint{p.Endpoints, p.NotReady} {
 			for _, e := range list {
-				end, ok := b.endpoint(e)
+				end, ok := b.endpoint(p, e)
 				if _, toHere := b.pods[end.Addr()]; !ok || !fromHere && !toHere || p.ClosedBy(f.PodUID, e.PodUID) != "" {
 					continue
 				}
@@ -217,7 +218,7 @@ func declares(grants []*api.Grant, from netip.Addr, uid string, r network.Refusa
 			declared = declared || virtual
 			for _, list := range [][]api.GrantEndpoint{p.Endpoints, p.NotReady} {
 				for _, e := range list {
-					if virtual || e.IP == r.To.String() && e.Port == int32(r.Port) {
+					if virtual || (e.IP == r.To.String() && (e.Port == int32(r.Port) || p.Port == 0)) {
 						declared = true
 						closedBy = cmp.Or(closedBy, p.ClosedBy(uid, e.PodUID))
 					}

@@ -3,6 +3,7 @@ package nodeagent
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"net/netip"
@@ -93,6 +94,17 @@ func (e *edgeEnds) addTargets(g *api.Grant) {
 	}
 }
 
+// listAccounts returns the accounts of a Dependency that an edge's traffic belongs to.
+func (e *edgeEnds) listAccounts(uid string, edge network.Edge) []string {
+	switch {
+	case e.targets[serviceKey{netip.AddrPortFrom(edge.To, 0), edge.Proto}]:
+		return []string{uid, fmt.Sprintf("%s:%d/%s", uid, edge.Port, edge.Proto)}
+	case e.targets[serviceKey{netip.AddrPortFrom(edge.To, edge.Port), edge.Proto}]:
+		return []string{uid}
+	}
+	return nil
+}
+
 // beginProgram announces new edges, in case their traffic is collected before
 // finishProgram. It takes constant time, because revocations wait for it.
 func (l *ledger) beginProgram(grants []*api.Grant, pods tenants) {
@@ -175,8 +187,8 @@ func (l *ledger) chargeEdges(owners edgeOwners, counts map[network.Edge]network.
 	}
 	for e, count := range counts {
 		for _, uid := range bySource[e.From] {
-			if owners[uid].targets[serviceKey{netip.AddrPortFrom(e.To, e.Port), e.Proto}] {
-				l.accounts[uid] = l.accounts[uid].Add(api.Traffic{Packets: count.Packets, Bytes: count.Bytes, LastUsed: now})
+			for _, account := range owners[uid].listAccounts(uid, e) {
+				l.accounts[account] = l.accounts[account].Add(api.Traffic{Packets: count.Packets, Bytes: count.Bytes, LastUsed: now})
 				delete(counts, e)
 			}
 		}

@@ -50,7 +50,11 @@ func Check(s State, d object.Object) []api.Problem {
 	if err != nil {
 		return out
 	}
-	out = append(out, checkPorts(service, namespace, t)...)
+	if !WantsAnyPort(t.Ports) {
+		out = append(out, checkPorts(service, namespace, t)...)
+	} else if p := checkAnyPort(service, d.Namespace()); p != nil {
+		out = append(out, *p)
+	}
 	return append(out, checkStart(s, d.Namespace(), dep)...)
 }
 

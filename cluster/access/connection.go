@@ -101,7 +101,7 @@ func (o *Outlook) ListConnections(e Edge) []Connection {
 	if g.ServiceName != "" {
 		to.Key = api.Service.Key(g.ServiceNamespace, g.ServiceName)
 		if to.Service = Find[corev1.Service](o.r.s, to.Key); to.Service != nil && len(g.Ports) > 0 {
-			to.Ports = SelectPorts(to.Service, declared)
+			to.Ports = listReachablePorts(to.Service, g.ConsumerNamespace, declared)
 		}
 	}
 	return o.connect(base, declared, to, g)
@@ -259,5 +259,5 @@ func (c Connection) FindConsumer() object.Key {
 
 // HasPort reports whether a port name or number means the port of c.
 func (c Connection) HasPort(w api.PortName) bool {
-	return w != "" && (w == c.Declared || string(w) == c.PortName || string(w) == strconv.Itoa(int(c.Port)))
+	return w != "" && (w == c.Declared || c.Declared == api.AnyPort || string(w) == c.PortName || string(w) == strconv.Itoa(int(c.Port)))
 }

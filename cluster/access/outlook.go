@@ -48,7 +48,7 @@ func (o *Outlook) Ports(namespace string, d *api.Dependency) []DeclaredPort {
 	// Admission calls this for each Dependency, and must not read workloads needlessly.
 	isRestricted := len(o.r.restrictions(namespace))+len(o.r.restrictions(to.Key.Namespace)) > 0
 	var out []DeclaredPort
-	for _, p := range SelectPorts(to.Service, t.Ports) {
+	for _, p := range listReachablePorts(to.Service, namespace, t.Ports) {
 		port := DeclaredPort{Port: p}
 		if to.Ports = []corev1.ServicePort{p}; isRestricted {
 			port.ClosedBy = findClosure(o.Connect(Connection{Namespace: namespace, Consumer: d.Spec.Consumer.Kind + "/" + d.Spec.Consumer.Name}, nil, to))

@@ -34,7 +34,7 @@ func FindDestination(s State, d *api.Dependency) Destination {
 	if to.Service = Find[corev1.Service](s, to.Key); externalName(to.Service) != "" {
 		to.External = serviceTargets(to.Service, t.Ports)
 	} else if to.Service != nil {
-		to.Ports = SelectPorts(to.Service, t.Ports)
+		to.Ports = listReachablePorts(to.Service, d.Namespace, t.Ports)
 	}
 	return to
 }
@@ -73,8 +73,12 @@ func (r *resolver) target(g *api.GrantSpec, want []api.PortName, only *Workload)
 		return nil
 	}
 	g.ClusterIP = service.Spec.ClusterIP
+	reachable := listReachablePorts(service, g.ConsumerNamespace, want)
+	if WantsAnyPort(want) && len(reachable) == 0 {
+		return []string{string(api.AnyPort)}
+	}
 	for _, w := range want {
-		if !slices.ContainsFunc(offeredPorts(service, want), func(p corev1.ServicePort) bool { return isPort(p, w) }) {
+		if w != api.AnyPort && !slices.ContainsFunc(offeredPorts(service, want), func(p corev1.ServicePort) bool { return isPort(p, w) }) {
 			missing = append(missing, string(w))
 		}
 	}
@@ -84,10 +88,7 @@ func (r *resolver) target(g *api.GrantSpec, want []api.PortName, only *Workload)
 		}
 		return missing
 	}
-	for _, p := range service.Spec.Ports {
-		if !isWanted(p, want) {
-			continue
-		}
+	for _, p := range reachable {
 		port := api.GrantPort{Name: p.Name, Protocol: string(cmp.Or(p.Protocol, corev1.ProtocolTCP)), Port: p.Port}
 		r.endpoints(&port, g.ServiceNamespace, g.ServiceName, only)
 		r.bridgeSlices(g, &port, service, p, only)
@@ -102,6 +103,8 @@ func serviceTargets(service *corev1.Service, want []api.PortName) []api.External
 	switch {
 	case service.Spec.ClusterIP == api.APIServiceIP:
 		return []api.ExternalTarget{{CIDR: api.APIServiceIP + "/32", Ports: []int32{api.APIServicePort}}}
+	case WantsAnyPort(want):
+		return nil
 	case api.IsClusterName(externalName(service)):
 		return nil // followAlias could not follow it
 	}
@@ -115,7 +118,7 @@ func isWanted(p corev1.ServicePort, want []api.PortName) bool {
 
 // isPort reports whether w names p, by name or by number.
 func isPort(p corev1.ServicePort, w api.PortName) bool {
-	return p.Name != "" && string(w) == p.Name || string(w) == strconv.Itoa(int(p.Port))
+	return w == api.AnyPort || (p.Name != "" && string(w) == p.Name) || string(w) == strconv.Itoa(int(p.Port))
 }
 
 // endpoints fills in the live pods behind a port. An endpoint counts only when
@@ -173,6 +176,10 @@ func sortEndpoints(list []api.GrantEndpoint) []api.GrantEndpoint {
 // slicePort finds the target port: slices are made per resolved target port,
 // and their ports are named as the Service's.
 func slicePort(slice *discoveryv1.EndpointSlice, p *api.GrantPort) (int32, bool) {
+	if p.Port == 0 {
+		return 0, true
+	}
+
 	for _, sp := range slice.Ports {
 		name, protocol := "", corev1.ProtocolTCP
 		if sp.Name != nil {

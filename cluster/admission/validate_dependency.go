@@ -136,8 +136,10 @@ func (p *problems) serviceTarget(t *api.ServiceTarget) {
 		seen[port] = true
 		if n, err := strconv.Atoi(string(port)); err == nil {
 			p.portNumber(path, int64(n))
-		} else {
+		} else if port != api.AnyPort {
 			p.check(path, string(port), validation.IsDNS1123Label(string(port)))
+		} else if len(t.Ports) > 1 {
+			p.add(api.CodeInvalid, path, "remove the other ports", `"*" must be the only port`)
 		}
 	}
 }

@@ -11,7 +11,8 @@ type AccessReport struct {
 	// Access holds the counts of each granted access.
 	Access []AccessCount `json:"access"`
 	// Dependencies holds the traffic of the node's pods by Dependency UID. Unlike
-	// Access, it includes pods that no longer exist.
+	// Access, it includes pods that no longer exist. A Dependency on [AnyPort] also has
+	// an entry for each port that it has used, such as "UID:8123/TCP".
 	Dependencies map[string]Traffic `json:"dependencies,omitempty"`
 	// Since is the time from which Dependencies is complete.
 	Since time.Time `json:"since,omitzero"`

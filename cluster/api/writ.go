@@ -198,9 +198,13 @@ type ServiceTarget struct {
 	// Name is the name of the Service. Required.
 	Name string `json:"name"`
 	// Ports lists the Service ports that the consumer may use, by name or number. The
-	// default is all ports.
+	// default is all ports that the Service lists. The single entry "*" is every TCP and
+	// UDP port of the pods behind a headless Service in the same namespace.
 	Ports []PortName `json:"ports,omitempty"`
 }
+
+// AnyPort stands for every port of a Service's pods, whether or not the Service lists it.
+const AnyPort PortName = "*"
 
 // PortName is the name of a Service port, or its number in decimal. In JSON it may be
 // a string or a number.
@@ -347,7 +351,7 @@ type GrantPort struct {
 	Name string `json:"name,omitempty"`
 	// Protocol is the protocol of the Service port, such as TCP or UDP.
 	Protocol string `json:"protocol"`
-	// Port is the Service port number.
+	// Port is the Service port number. It is 0 for every port, as is that of each endpoint.
 	Port int32 `json:"port"`
 	// Endpoints lists the addresses and target ports of the Service's ready pods.
 	Endpoints []GrantEndpoint `json:"endpoints,omitempty"`

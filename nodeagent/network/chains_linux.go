@@ -105,6 +105,8 @@ func (r *rules) verdict(c *nftables.Chain) {
 	r.rule(c, fromLoopback(), accept())
 	r.meterEdges(c)
 	r.acceptEdges(c, r.sets.edges)
+	r.rule(c, direction(original), matchAnyPort(r.sets.edges, offSource, offDestination), accept())
+	r.rule(c, direction(reply), matchAnyPort(r.sets.edges, offDestination, offSource), accept())
 	r.rule(c, direction(original), toGateway(), marked(egressMark), accept())
 	r.rule(c, state(stateNew), matchEdge(r.sets.observable, offSource, offDestination, offPort), countAttempt(r.sets.observed))
 	r.acceptEdges(c, r.sets.observable)
@@ -218,6 +220,16 @@ func matchEdge(set *nftables.Set, from, to, port uint32) []expr.Any {
 		network(reg0, from), network(reg1, to),
 		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: reg2},
 		transport(reg3, port),
+		&expr.Lookup{SourceRegister: reg0, SetName: set.Name, SetID: set.ID},
+	}
+}
+
+// matchAnyPort matches the edges that have the port 0.
+func matchAnyPort(set *nftables.Set, from, to uint32) []expr.Any {
+	return []expr.Any{
+		network(reg0, from), network(reg1, to),
+		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: reg2},
+		&expr.Immediate{Register: reg3, Data: make([]byte, 4)},
 		&expr.Lookup{SourceRegister: reg0, SetName: set.Name, SetID: set.ID},
 	}
 }

@@ -108,7 +108,8 @@ type PodNet struct {
 type Edge struct {
 	From, To netip.Addr
 	Proto    Protocol
-	Port     uint16
+	// Port is 0 for all ports. CollectTraffic reports the ports that were used.
+	Port uint16
 }
 
 // Service is a virtual address that stands for its endpoints. Without

@@ -18,6 +18,9 @@ func (r *rules) meterEdges(c *nftables.Chain) {
 	count := []expr.Any{&expr.Dynset{SrcRegKey: reg0, SetName: r.sets.traffic.Name, SetID: r.sets.traffic.ID, Operation: unix.NFT_DYNSET_OP_ADD}}
 	r.rule(c, direction(original), matchEdge(r.sets.edges, offSource, offDestination, offPort), count, accept())
 	r.rule(c, direction(reply), matchEdge(r.sets.edges, offDestination, offSource, offSourcePort), count, accept())
+
+	r.rule(c, direction(original), matchAnyPort(r.sets.edges, offSource, offDestination), []expr.Any{transport(reg3, offPort)}, count, accept())
+	r.rule(c, direction(reply), matchAnyPort(r.sets.edges, offDestination, offSource), []expr.Any{transport(reg3, offSourcePort)}, count, accept())
 }
 
 // CollectTraffic returns the traffic since the last call, including that of edges

@@ -141,7 +141,11 @@ func rebuildService(to *access.Destination, policy object.Object, known *corev1.
 	}
 	to.Service = &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: to.Key.Name}, Spec: corev1.ServiceSpec{Selector: pods}}
 	for _, t := range targets {
-		if t.Port == nil || t.Protocol == nil {
+		if t.Protocol == nil {
+			continue
+		}
+		if t.Port == nil {
+			to.Ports = append(to.Ports, corev1.ServicePort{Protocol: *t.Protocol})
 			continue
 		}
 		p := corev1.ServicePort{TargetPort: *t.Port, Protocol: *t.Protocol}

@@ -2,6 +2,7 @@ package lower
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -24,9 +25,13 @@ func listTargetPorts(ports []corev1.ServicePort) (targets []port) {
 		if p.TargetPort.IntVal == 0 && p.TargetPort.StrVal == "" {
 			p.TargetPort = intstr.FromInt32(p.Port)
 		}
-		protocol := cmp.Or(p.Protocol, corev1.ProtocolTCP)
-		if !slices.ContainsFunc(targets, func(t port) bool { return *t.Port == p.TargetPort && *t.Protocol == protocol }) {
-			targets = append(targets, port{Protocol: &protocol, Port: &p.TargetPort})
+
+		target := port{Protocol: new(cmp.Or(p.Protocol, corev1.ProtocolTCP))}
+		if p.TargetPort != intstr.FromInt32(0) { // otherwise it is every port
+			target.Port = &p.TargetPort
+		}
+		if !slices.ContainsFunc(targets, func(t port) bool { return reflect.DeepEqual(t, target) }) {
+			targets = append(targets, target)
 		}
 	}
 	return targets

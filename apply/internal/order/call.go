@@ -68,7 +68,24 @@ func (g *graph) readRule(rule *node, o object.Object) (c call, ok bool) {
 
 	c.rule = rule
 	c.caller = g.byKey[FindConsumer(o)]
-	return c, c.caller != nil
+	return c, c.caller != nil && !g.isMerePermission(c, o)
+}
+
+// isMerePermission reports whether a call is on any port, and neither waits for its target nor
+// takes variables from it. Such rules connect workloads in both directions, so they imply no order.
+func (g *graph) isMerePermission(c call, rule object.Object) bool {
+	if !access.WantsAnyPort(c.ports) {
+		return false
+	}
+
+	isNeed := func(o object.Object) bool {
+		d := decode[api.Dependency](api.DependencyKind, o)
+		if d == nil || d.Spec.Target.Service == nil || access.ConsumerKey(d) != c.caller.Key {
+			return false
+		}
+		return d.Spec.Target.Service.Name == c.service.Name && (d.Spec.Start == "ready" || d.Spec.HasVariables())
+	}
+	return !isNeed(rule) && !slices.ContainsFunc(g.Declarations, isNeed)
 }
 
 // listRouteCalls returns the calls that a route, a webhook or an APIService causes.

@@ -62,7 +62,7 @@ func BuildCopy(live, next, service object.Object) (object.Object, error) {
 				unstructured.RemoveNestedField(tree, "spec", field)
 			}
 		}
-		if target := d.Spec.Target.Service; target != nil && len(listPortNumbers(service, target.Ports)) > 0 {
+		if target := d.Spec.Target.Service; target != nil && !access.WantsAnyPort(target.Ports) && len(listPortNumbers(service, target.Ports)) > 0 {
 			if err := unstructured.SetNestedSlice(tree, listPortNumbers(service, target.Ports), "spec", "target", "service", "ports"); err != nil {
 				return live, err
 			}

@@ -86,7 +86,7 @@ func (a Attempt) readTarget() (target, error) {
 func (t target) findIn(g *api.GrantSpec) (closedBy string, ok bool) {
 	named := t.service != "" && (g.ServiceNamespace == t.namespace && g.ServiceName == t.service || g.Alias == t.namespace+"/"+t.service)
 	for _, p := range g.Ports {
-		if named && p.Port == t.port {
+		if named && (p.Port == t.port || p.Port == 0) {
 			if len(p.Closed) > 0 {
 				closedBy = p.Closed[0].By
 			}
@@ -130,6 +130,8 @@ func (t target) isCoveredBy(c access.Connection, service *corev1.Service) bool {
 	switch {
 	case c.Service != t.findService():
 		return false
+	case c.Declared == api.AnyPort:
+		return true
 	case c.Port != 0:
 		return c.Port == t.port
 	case err == nil:
