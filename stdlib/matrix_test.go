@@ -38,7 +38,7 @@ var common = twin{
 		"envFrom":      {`[]`, `[{"secret": "s"}, {"configMap": "c", "prefix": "C_", "optional": false}]`},
 		"config":       {`{}`, `{"a.conf": "x = 1\n", "B": "ü"}`},
 		"configDir":    {`"etc"`, `"/config"`},
-		"mounts":       {`{}`, `{"tls": {"path": "/tls", "secret": "tls"}, "a": {"path": "/a", "configMap": "c.d"}, "data": {"path": "/data", "claim": "data", "subPath": "a", "readOnly": true}, "tmp": {"path": "/tmp", "emptyDir": {}}}`, `{"tmp": {"path": "/tmp", "emptyDir": {"sizeLimit": "1Gi", "medium": "Memory"}}}`},
+		"mounts":       {`{}`, `{"b": {"path": "/b", "claim": "b", "subPath": "c", "populate": true}, "a": {"path": "/a", "emptyDir": {}, "populate": true}, "c": {"path": "/c", "claim": "c", "populate": false}}`, `{"tls": {"path": "/tls", "secret": "tls"}, "a": {"path": "/a", "configMap": "c.d"}, "data": {"path": "/data", "claim": "data", "subPath": "a", "readOnly": true}, "tmp": {"path": "/tmp", "emptyDir": {}}}`, `{"tmp": {"path": "/tmp", "emptyDir": {"sizeLimit": "1Gi", "medium": "Memory"}}}`},
 		"dependencies": {`{}`, `{"api": {"service": "api:8080"}}`, `{"api": {"service": "api:http"}, "db": {"service": "data/db:5432", "start": "ready"}, "q": {"service": "q:1", "start": "none"}, "pay": {"service": "api.pay.example:443"}, "cdn": {"service": "*.cdn.example:443"}, "nas": {"service": "nas.:445"}, "ntp": {"service": "192.0.2.7:123/UDP"}, "lan": {"service": "192.0.2.0/24:5432"}}`},
 		"resources":    {`{}`, `{"requests": {"cpu": ".5", "memory": "129e6", "ephemeral-storage": "+1.Gi"}}`, `{"requests": {"cpu": "100m", "memory": 1048576}}`, `{"limits": {"memory": "128Mi", "cpu": 0.5, "example.com/gpu": 1}, "requests": {"ephemeral-storage": "1.5Gi", "example.com/gpu": 1}}`},
 		"gracePeriod":  {`0`, `90`},
@@ -54,7 +54,7 @@ var common = twin{
 		"envFrom":      {`{}`, `[{}]`, `[{"secret": "a", "configMap": "b"}]`, `[{"secret": "a", "prefix": "="}]`, `[{"secret": "A"}]`, `["a"]`},
 		"config":       {`{"a/b": ""}`, `{"a": 1}`, `{"": "x"}`, `"x"`},
 		"configDir":    {`""`, `1`},
-		"mounts":       {`{"a": {"path": "/a"}}`, `{"a": {"secret": "s"}}`, `{"a": {"path": "", "secret": "s"}}`, `{"a": {"path": "/a", "secret": "s", "emptyDir": {}}}`, `{"A": {"path": "/a", "secret": "s"}}`, `{"a": {"path": "/a", "hostPath": "/"}}`, `{"a": {"path": "/a", "emptyDir": {"medium": "Disk"}}}`, `{"a": {"path": "/a", "emptyDir": {"sizeLimit": "1GB"}}}`},
+		"mounts":       {`{"a": {"path": "/a"}}`, `{"a": {"path": "/a", "secret": "s", "populate": true}}`, `{"a": {"secret": "s"}}`, `{"a": {"path": "", "secret": "s"}}`, `{"a": {"path": "/a", "secret": "s", "emptyDir": {}}}`, `{"A": {"path": "/a", "secret": "s"}}`, `{"a": {"path": "/a", "hostPath": "/"}}`, `{"a": {"path": "/a", "emptyDir": {"medium": "Disk"}}}`, `{"a": {"path": "/a", "emptyDir": {"sizeLimit": "1GB"}}}`},
 		"dependencies": {`{"api": {"service": "api"}}`, `{"api": {"service": "a/b/c:1"}}`, `{"api": {"service": "a.example"}}`, `{"api": {"service": "a.example:https"}}`, `{"api": {"service": "https://a.example:443"}}`, `{"api": {"service": "api:53/UDP"}}`, `{"api": {"service": "/b:1"}}`, `{"api": {"service": "-b:1"}}`, `{"api": {"service": "B:1"}}`, `{"API": {"service": "api:1"}}`, `{"api": "api:1"}`, `{"api": {}}`, `{"api": {"service": "api:1", "class": "c"}}`, `{"api": {"service": "api:1", "key": "k"}}`, `{"api": {"class": "c", "instance": "own"}}`, `{"api": {"service": "api:"}}`, `{"api": {"service": "api:1", "start": "later"}}`, `{"api": {"servce": "api:1"}}`, `{"api": 8080}`, `["api:1"]`},
 		"resources":    {`{"limit": {}}`, `{"limits": {"mem": "1Gi"}}`, `{"limits": {"memory": "1GB"}}`, `{"limits": {"cpu": -1}}`, `{"requests": {"cpu": ""}}`, `{"requests": {"cpu": ".m"}}`, `{"requests": {"a/b/c": 1}}`, `{"requests": {"hugepages-": 1}}`},
 		"gracePeriod":  {`-1`, `1.5`, `"30s"`},
@@ -123,10 +123,15 @@ var (
 			"probes":   {`{}`, `{"http": {}}`, `{"grpc": {"port": 9, "service": "s"}, "successes": 2, "period": 0, "live": {"http": {"path": "x", "scheme": "HTTPS", "httpHeaders": [{"name": "A", "value": "b"}]}}}`, `{"tcp": {"port": 9000}, "period": 1, "timeout": 2, "delay": 0, "failures": 4, "live": {"exec": {"command": ["x", "y"]}}}`, `{"start": {"http": {"path": "/s", "port": "dns"}}, "live": {"tcp": {}}}`},
 		}, map[string][]string{"replicas": {`-1`, `"2"`, `1.5`}, "probes": badProbes}),
 		brief.with("App", "app", nil, map[string][]string{
+			"allPorts": {`true`, `false`},
 			"offer":    {`{}`, `{"visibility": ["//a:b", "public"], "approval": "manual"}`},
 			"ports":    {`{}`, `{"web": {"port": 80, "public": true, "nodePort": 30000}}`, `{"a": {"port": 1, "public": true}, "b-2": {"port": 65535, "target": 2, "protocol": "SCTP", "appProtocol": "grpc"}}`},
 			"replicas": {`2`},
 		}, map[string][]string{"ports": append([]string{`{"80": {"port": 80}}`, `{"a-name-too-long1": {"port": 80}}`}, badPorts...)}),
+		brief.with("App", "app", []string{`"allPorts": true`}, map[string][]string{
+			"aliases": {`[]`, `["a", "b"]`},
+			"ports":   {`{}`, `{"web": {"port": 80, "public": true, "nodePort": 30000}, "b": {"port": 1, "target": 2, "appProtocol": "grpc"}}`},
+		}, map[string][]string{"aliases": {`["A"]`, `"a"`}}),
 		brief.with("Worker", "worker", nil, map[string][]string{
 			"replicas": {`0`, `3`},
 			"metrics":  {`{"port": 9090}`},

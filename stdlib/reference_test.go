@@ -74,6 +74,7 @@ func TestReferences(t *testing.T) {
 		{name: "an external address", cue: store, jsonnet: strings.Replace(storeJsonnet, "$.", "", 1), old: "store.address.redis", new: `"192.0.2.7:123/UDP"`, want: "external: {cidr: 192.0.2.7/32, ports: [123], protocol: UDP}"},
 		{name: "any public host", cue: store, jsonnet: strings.Replace(storeJsonnet, "$.", "", 1), old: "store.address.redis", new: `"*:80,443"`, want: `external: {host: "*", ports: [80, 443]}`},
 		{name: "all public ports", cue: store, jsonnet: strings.Replace(storeJsonnet, "$.", "", 1), old: "store.address.redis", new: `"*:*/UDP"`, want: `external: {allPorts: true, host: "*", protocol: UDP}`},
+		{name: "every port of a service", cue: store, jsonnet: strings.Replace(storeJsonnet, "$.", "", 1), old: "store.address.redis", new: `"store:*"`, want: `service: {name: store, ports: ["*"]}`},
 		{name: "an unfinished list of ports", cue: store, jsonnet: strings.Replace(storeJsonnet, "$.", "", 1), old: "store.address.redis", new: `"*:80,"`, wrong: "for any public host"},
 		{name: "a service of others", cue: store, jsonnet: storeJsonnet, want: "service: {name: store, namespace: back, ports: [redis]}"},
 	} {

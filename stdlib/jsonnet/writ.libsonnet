@@ -109,14 +109,25 @@ local server(at, kind, name, spec) =
   local ports = c.map(c.portName, service.port(named=false))(at + '.ports', service.get(c.object(at, spec), 'ports', {}));
   local s = c.record(replicatedFields(name, spec, ports) {
     ports(at, v): ports,
+    allPorts: c.boolean,
+    aliases: c.list(c.name),
     offer: service.offerTerms,
     ingress: ingress.check(std.objectFields(ports)),
     [if stateful then 'volumes']: c.map(c.name, volume.template),
   }, ['image'])(at, spec);
   local w = replicated(at, kind, c.name(at + '.name', name), s, ports);
-  local services = if stateful || std.length(ports) > 0 then service.services(w.meta(name), w.selector, ports, function(p) p, stateful) else {};
+  local headless = stateful || service.get(s, 'allPorts', false);
+  local hasService = headless || std.length(ports) > 0;
+  local services = if hasService then service.services(w.meta(name), w.selector, ports, function(p) p, headless) else {};
+  local private = { [p]: { [f]: ports[p][f] for f in std.objectFields(ports[p]) if f != 'nodePort' } + { public: false } for p in std.objectFields(ports) };
+  local aliases = {
+    ['alias-' + alias]:
+      if hasService then service.services(w.meta(alias), w.selector, private, function(p) p, headless).service
+      else c.fail(at, 'aliases need ports or allPorts')
+    for alias in std.set(service.get(s, 'aliases', []))
+  };
   { address:: service.addresses(name, service.get(s, 'namespace', null), ports) }
-  + checked(at, s, w.documents + services {
+  + checked(at, s, w.documents + aliases + services {
     [if 'offer' in s then 'offer']: service.offer(w.meta(name), { kind: kind, name: name }, s.offer),
     [if 'ingress' in s then 'ingress']: ingress.document(w.meta(name), s.ingress),
   });

@@ -79,6 +79,12 @@ package app
 	ports: [#PortName]: #Port
 	_ports: ports
 
+	// allPorts lets a dependency on "NAME:*" reach every port of the pods, listed or not.
+	// The Service is then headless: its name resolves to the addresses of the ready pods.
+	allPorts?: bool
+	// aliases are further host names. Each is a Service, and needs its own dependency.
+	aliases?: [...#Name]
+
 	// ingress routes HTTP requests from outside the cluster to a port.
 	ingress?: #Ingress
 
@@ -103,9 +109,14 @@ package app
 		if offer != _|_ {
 			"offer": (_#OfferDocument & {meta: _meta & {"name": _service}, terms: offer, backend: {kind: _kind, "name": name}}).out
 		}
-		if _hasService if len(ports) > 0 || _kind == "StatefulSet" {
+		let IsHeadless = [if allPorts != _|_ if allPorts {true}, _kind == "StatefulSet"][0]
+		if aliases != _|_ for alias in aliases {
+			if len(ports) == 0 && !IsHeadless if name != "" {error("aliases need ports or allPorts")}
+			"alias-\(alias)": (_#AliasService & {#meta: _meta & {"name": alias}, #selector: _selector, #ports: ports, #headless: IsHeadless}).out
+		}
+		if _hasService if len(ports) > 0 || IsHeadless {
 			let Selector = [if _compat.serviceSelector != _|_ {_compat.serviceSelector}, _selector][0]
-			(_#Services & {#name: _service, #meta: _meta, #compat: _compat, #selector: Selector, #ports: ports, #headless: _kind == "StatefulSet", #byName: true}).out
+			(_#Services & {#name: _service, #meta: _meta, #compat: _compat, #selector: Selector, #ports: ports, #headless: IsHeadless, #byName: true}).out
 		}
 		if ingress != _|_ {
 			"ingress": (_#IngressDocument & {#spec: ingress, #service: _service, #compat: _compat, #ports: ports, #meta: _meta}).out

@@ -111,6 +111,31 @@ _#Services: {
 	}
 }
 
+// _#AliasService makes a Service with another name for the same ports. It publishes none.
+_#AliasService: {
+	#meta:     _
+	#selector: _
+	#ports:    _
+	#headless: _
+	out: {
+		apiVersion: "v1"
+		kind:       "Service"
+		metadata:   #meta
+		spec: {
+			...
+			if #headless {clusterIP: "None"}
+			selector: #selector
+			ports: [for n in list.SortStrings([for n, _ in #ports {n}]) let p = #ports[n] {
+				name:       n
+				port:       p.port
+				targetPort: n
+				protocol:   p.protocol
+				if p.appProtocol != _|_ {appProtocol: p.appProtocol}
+			}, ...]
+		}
+	}
+}
+
 // #Offer says who in other namespaces may depend on a service.
 #Offer: {
 	// class makes the service an instance of a ServiceClass.
@@ -159,7 +184,8 @@ _#OfferDocument: {
 // cluster: "api.example.com:443", "*.example.com:443", "192.0.2.7:5432" or
 // "192.0.2.0/24:5432", with "/UDP" after the port for UDP. "*:443" is any public
 // host. Outside the cluster, the port may be a list such as "80,443", or "*" for all.
-#ServicePort: =~"^([a-z0-9][-a-z0-9]*/)?[a-z0-9][-a-z0-9]*:[a-z0-9][-a-z0-9]*$|^([*]|[-*a-z0-9]+[.][-.a-z0-9]*(/[0-9]+)?):([*]|[0-9]{1,5}(,[0-9]{1,5})*)(/UDP)?$" |
+// "name:*" is every port of an app that sets allPorts.
+#ServicePort: =~"^([a-z0-9][-a-z0-9]*/)?[a-z0-9][-a-z0-9]*:([*]|[a-z0-9][-a-z0-9]*)$|^([*]|[-*a-z0-9]+[.][-.a-z0-9]*(/[0-9]+)?):([*]|[0-9]{1,5}(,[0-9]{1,5})*)(/UDP)?$" |
 	error("a service is written \"name:port\", \"namespace/name:port\", or outside the cluster \"host.example.com:443\" or \"192.0.2.0/24:123/UDP\", or \"*:443\" for any public host")
 
 // #Dependency declares the use of a service, or of an instance of a class.
@@ -213,8 +239,9 @@ _#Edges: {
 					let HasClass = len([for k, _ in d if k == "class" || k == "use" {k}]) > 0
 					if HasClass == (len([for k, _ in d if k == "service" {k}]) > 0) if prefix != "" {error("dependencies.\(n) needs either a service or a class, or an instance in use")}
 					for k, v in d if k == "service" {
-						if !strings.ContainsAny(v, ".*") {target: "service": (_#Target & {service: v}).out}
-						if strings.ContainsAny(v, ".*") {target: external: (_#External & {service: v}).out}
+						let IsExternal = strings.Contains(v, ".") || strings.HasPrefix(v, "*")
+						if !IsExternal {target: "service": (_#Target & {service: v}).out}
+						if IsExternal {target: external: (_#External & {service: v}).out}
 					}
 					if HasClass {bindingName: n}
 					for k, v in d if k != "start" && k != "service" && k != "env" {

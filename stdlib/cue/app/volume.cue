@@ -77,6 +77,10 @@ package app
 		sizeLimit?: #Quantity
 		medium?:    =~"^(|Memory|HugePages.*)$" | error("medium must be Memory, HugePages or HugePages-SIZE")
 	}
+	// populate fills an empty claim or emptyDir with the files that the image has at path,
+	// and gives it their owner. It adds an init container that runs as root, and needs
+	// sh, cp, ln, mv and rm in the image.
+	populate?: bool
 }
 
 // _#Volume makes the API's form of a #Mount, which is written at.
@@ -87,6 +91,7 @@ _#Volume: {
 	let Sources = [for k, _ in mount if k =~ "^(secret|configMap|claim|emptyDir)$" {k}]
 	out: {
 		if len(Sources) != 1 if owner != "" {error("\(at) needs exactly one of secret, configMap, claim and emptyDir")}
+		if mount.populate != _|_ if mount.secret != _|_ || mount.configMap != _|_ {error("\(at).populate needs a claim or an emptyDir")}
 		for k in Sources {
 			if k == "secret" {secret: {secretName: mount.secret, ...}}
 			if k == "configMap" {configMap: {name: mount.configMap, ...}}

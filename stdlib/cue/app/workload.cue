@@ -123,8 +123,12 @@ import (
 		// would evaluate the container again.
 		if container == _|_ {containers: [_container, ...]}
 		if container != _|_ {containers: [(_#Extend & {#base: _container, #with: container}).out, ...]}
-		if sidecars != _|_ || initContainers != _|_ {
+		let Populated = [for n, m in mounts if m.populate != _|_ if m.populate {n}]
+		if sidecars != _|_ || initContainers != _|_ || len(Populated) > 0 {
 			"initContainers": [
+				for n in list.SortStrings(Populated) {
+					(_#Populate & {#name: n, #mount: mounts[n], #container: {image: _container.image, if container.imagePullPolicy != _|_ {imagePullPolicy: container.imagePullPolicy}}}).out
+				},
 				if sidecars != _|_ for n in list.SortStrings([for n, _ in sidecars {n}]) {
 					(_#Auxiliary & {#spec: sidecars[n], #fields: {_security, "name": n, restartPolicy: "Always"}}).out
 				},

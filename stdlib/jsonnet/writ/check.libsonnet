@@ -29,7 +29,7 @@ local isWord(s) = s != '' && only(s, nameChars) && s[0] != '-';
 local isServicePort(s) =
   local slash = std.split(s, '/');
   local last = std.split(slash[std.length(slash) - 1], ':');
-  std.length(slash) <= 2 && std.length(last) == 2 && isWord(last[0]) && isWord(last[1])
+  std.length(slash) <= 2 && std.length(last) == 2 && isWord(last[0]) && (last[1] == '*' || isWord(last[1]))
   && (std.length(slash) == 1 || isWord(slash[0]));
 local isExternal(s) =
   local sides = std.split(if std.endsWith(s, '/UDP') then s[:std.length(s) - 4] else s, ':');

@@ -105,7 +105,7 @@ local external(s) =
           [if isClass then 'bindingName']: d,
           [if std.objectHas(uses[d], 'deletionPolicy') then 'deletionPolicy']: uses[d].deletionPolicy,
           target: if isClass then instance.target(prefix + '.dependencies.' + d, ofClass, meta(prefix))
-          else if std.member(uses[d].service, '.') || std.member(uses[d].service, '*') then { external: external(uses[d].service) } else {
+          else if std.member(uses[d].service, '.') || std.startsWith(uses[d].service, '*') then { external: external(uses[d].service) } else {
             service: {
               [if std.length(parts) == 2 then 'namespace']: parts[0],
               name: last[0],

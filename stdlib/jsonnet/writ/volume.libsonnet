@@ -18,9 +18,11 @@ local storage = {
     configMap: c.objectName,
     claim: c.objectName,
     emptyDir: c.record({ sizeLimit: c.quantity, medium: c.medium }),
+    populate: c.boolean,
   }, ['path']), ['secret', 'configMap', 'claim', 'emptyDir']),
 
   source(name, v):: {
+    assert !('populate' in v && ('secret' in v || 'configMap' in v)) : 'mounts.%s.populate needs a claim or an emptyDir' % name,
     name: name,
     [if std.objectHas(v, 'secret') then 'secret']: { secretName: v.secret },
     [if std.objectHas(v, 'configMap') then 'configMap']: { name: v.configMap },

@@ -5,6 +5,7 @@ local c = import 'check.libsonnet';
 local container = import 'container.libsonnet';
 local monitor = import 'monitor.libsonnet';
 local override = import 'override.libsonnet';
+local populate = import 'populate.libsonnet';
 local security = import 'security.libsonnet';
 local service = import 'service.libsonnet';
 local volume = import 'volume.libsonnet';
@@ -51,6 +52,7 @@ local label = 'app.kubernetes.io/name';
     // In a canary, old and new pods need a ConfigMap each.
     local configName = name + '-config' + (if hasDigest && 'canary' in s then '-' + digest[:10] else '');
     local hasBindings = std.length([d for d in std.objectValues(service.get(s, 'dependencies', {})) if 'class' in d || 'use' in d]) > 0;
+    local populated = [m for m in std.objectFields(mounts) if service.get(mounts[m], 'populate', false)];
     local claims = service.get(s, 'volumes', {});
     local context = if 'securityContext' in s then security.container(s.securityContext) else {};
     local dependencies = service.get(s, 'dependencies', {});
@@ -85,8 +87,9 @@ local label = 'app.kubernetes.io/name';
           [if std.objectHas(s, 'gracePeriod') then 'terminationGracePeriodSeconds']: s.gracePeriod,
           [if 'restart' in s then 'restartPolicy']: s.restart,
           [if 'securityContext' in s && 'fsGroup' in s.securityContext then 'securityContext']: { fsGroup: s.securityContext.fsGroup },
-          [if 'sidecars' in s || 'initContainers' in s then 'initContainers']:
-            [container.auxiliary(s.sidecars[n], context { name: n, restartPolicy: 'Always' }) for n in std.objectFields(service.get(s, 'sidecars', {}))]
+          [if 'sidecars' in s || 'initContainers' in s || populated != [] then 'initContainers']:
+            [populate(m, mounts[m], w.container) for m in populated]
+            + [container.auxiliary(s.sidecars[n], context { name: n, restartPolicy: 'Always' }) for n in std.objectFields(service.get(s, 'sidecars', {}))]
             + [container.auxiliary(i, context { name: i.name }) for i in service.get(s, 'initContainers', [])],
         }, s, 'pod'),
       },

@@ -1,0 +1,61 @@
+package app
+
+import "regexp"
+
+// _#Populate makes the init container of a #Mount that sets populate.
+_#Populate: {
+	#name:      _
+	#mount:     _
+	#container: _
+	out: {
+		name:  "populate-\(regexp.Find("^.{0,53}[^-]", #name))"
+		image: #container.image
+		if #container.imagePullPolicy != _|_ {imagePullPolicy: #container.imagePullPolicy}
+		command: ["sh", "-c", _populateScript, "populate", #mount.path]
+		env: [{name: "POD_UID", valueFrom: fieldRef: fieldPath: "metadata.uid"}]
+		securityContext: {runAsUser: 0, runAsNonRoot: false}
+		volumeMounts: [{
+			name:      #name
+			mountPath: "/.writ-volume"
+			if #mount.subPath != _|_ {subPath: #mount.subPath}
+		}]
+	}
+}
+
+_populateScript: #"""
+	set -e
+	from=$1 stage=.writ-stage-$POD_UID
+	[ -d "$from" ] || exit 0
+	cd /.writ-volume
+	is_empty() {
+	  for f in * .[!.]* ..?*; do
+	    case $f in lost+found | .writ-stage*) continue ;; esac
+	    if [ -e "$f" ] || [ -L "$f" ]; then return 1; fi
+	  done
+	}
+	# The link marks a complete copy, which any later start can finish moving.
+	[ -L .writ-staged ] || is_empty || exit 0
+	for tool in cp ln mv rm; do
+	  if command -v $tool >/dev/null; then continue; fi
+	  if ! command -v busybox >/dev/null; then
+	    echo "cannot copy $from to its volume: the image has no $tool; add it, or remove populate from the mount" >&2
+	    exit 1
+	  fi
+	  eval "$tool() { busybox $tool \"\$@\"; }"
+	done
+	if [ ! -L .writ-staged ]; then
+	  rm -rf "$stage"
+	  cp -a "$from/." "$stage"
+	  is_empty || { rm -rf "$stage"; exit 0; }
+	  ln -sn "$stage" .writ-staged
+	fi
+	for f in .writ-staged/* .writ-staged/.[!.]* .writ-staged/..?*; do
+	  if [ -e "${f#*/}" ] || [ -L "${f#*/}" ]; then rm -rf "./$f"; fi
+	  if [ -e "$f" ] || [ -L "$f" ]; then mv "./$f" .; fi
+	done
+	# The emptied copy has the owner and mode of the image's directory.
+	if [ -d .writ-staged ]; then cp -a .writ-staged/. .; fi
+	rm -rf .writ-stage-*
+	rm -f .writ-staged
+
+	"""#
