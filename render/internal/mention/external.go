@@ -27,10 +27,10 @@ var (
 	wellKnownDomains = []string{".com", ".net", ".org", ".io", ".dev", ".cloud", ".app", ".gov", ".edu", ".info", ".lan", ".local", ".test", ".internal", ".example"}
 )
 
-// FindExternalName returns the name or IPv4 address by which a Dependency would allow a
+// findExternalName returns the name or IPv4 address by which a Dependency would allow a
 // host outside the cluster. It returns "" if the program is unlikely to connect to one.
 // h is a result of envvar.FindHosts(key, text).
-func FindExternalName(key, text string, h envvar.Host) string {
+func findExternalName(key, text string, h envvar.Host) string {
 	if m := inlineKey.FindStringSubmatch(text[:h.Start]); m != nil {
 		key = m[1]
 	} else if strings.Contains(key, "=") { // the previous argument has its own value
@@ -65,8 +65,8 @@ func FindExternalName(key, text string, h envvar.Host) string {
 	return name
 }
 
-// ProposeLabel returns a key for the dependency on an external host.
-func ProposeLabel(host string) string {
+// proposeLabel returns a key for the dependency on an external host.
+func proposeLabel(host string) string {
 	label := strings.ReplaceAll(host, ".", "-")
 	if label[0] <= '9' {
 		label = "host-" + label

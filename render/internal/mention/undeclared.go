@@ -52,7 +52,7 @@ func (u Undeclared) UsesLibrary() bool {
 // FormatOption returns the library's option that declares the Dependency.
 func (u Undeclared) FormatOption(quoteLabel func(string) string) string {
 	if u.External != "" {
-		return fmt.Sprintf("dependencies: %s: service: \"%s:%d\"", quoteLabel(ProposeLabel(u.External)), u.External, u.Port)
+		return fmt.Sprintf("dependencies: %s: service: \"%s:%d\"", quoteLabel(proposeLabel(u.External)), u.External, u.Port)
 	}
 
 	address := fmt.Sprintf("%s:%d", u.Service.Name, u.Port)
@@ -173,7 +173,7 @@ func (x index) isDeclared(workload, service object.Key, ports []corev1.ServicePo
 		case target == nil || !isService(target.Namespace, target.Name):
 			return false
 		default:
-			return len(target.Ports) == 0 || len(ports) == 0 || slices.ContainsFunc(ports, func(p corev1.ServicePort) bool {
+			return len(target.Ports) == 0 || slices.Contains(target.Ports, api.AnyPort) || len(ports) == 0 || slices.ContainsFunc(ports, func(p corev1.ServicePort) bool {
 				return slices.Contains(target.Ports, api.PortName(p.Name)) || slices.Contains(target.Ports, api.PortName(strconv.Itoa(int(p.Port))))
 			})
 		}

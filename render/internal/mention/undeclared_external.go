@@ -21,7 +21,7 @@ func (x index) findExternal(d render.Document, pod *corev1.PodTemplateSpec, sett
 	workload := d.Object.Key()
 	for _, s := range settings {
 		for _, h := range envvar.FindHosts(s.key, s.text) {
-			host := FindExternalName(s.key, s.text, h)
+			host := findExternalName(s.key, s.text, h)
 			if host == "" || x.isInCluster(workload.Namespace, host) || x.isOwnIngressHost(workload.Namespace, pod, host) {
 				continue
 			}

@@ -27,9 +27,10 @@ null fields are not carried over.
 From the output of 'kubectl get -o yaml', status, server-assigned fields and objects that a
 controller creates are removed. Each removal is reported.
 
-PATH may also be Compose files, or a directory with one. Services become apps, and depends_on,
-links and host names become Dependencies. Builds become images, and bind mounts become ConfigMaps,
-Secrets or claims. Every key without an equivalent is reported, as missing if a service needs it.
+PATH may also be Compose files, or a directory with one. Services become apps that reach each
+other and the internet as their networks allowed; 'writ suggest --narrow' reduces that access.
+Builds become images, and bind mounts become ConfigMaps, Secrets or claims.
+Every key without an equivalent is reported, as missing if a service needs it.
 Variables come from .env, --env-file and --var, never from the environment.
 
 Several Compose files are merged in order; a named file gets no automatic override.`,

@@ -45,6 +45,8 @@ var (
 	placeholders = []string{".gitkeep", ".keep", ".gitignore", ".DS_Store"}
 )
 
+func isBindMount(v types.ServiceVolumeConfig) bool { return v.Type == types.VolumeTypeBind }
+
 // readBinds decides what each bind mount of a service becomes, and reports it.
 func (c *converter) readBinds(s *service) {
 	s.binds = map[string]bind{}
@@ -89,6 +91,9 @@ func (c *converter) readBind(s *service, v types.ServiceVolumeConfig) (bind, err
 		c.addMountNote(s, v, "dropped, because the image has a copy of %s there; 'writ up --watch' rebuilds it on each save", c.describePath(v.Source))
 		c.reportSharedOutput(s, v)
 		return b, c.reportIgnored(s, v, source)
+	case info.IsDir() && s.shieldsPackages(v):
+		b.isInImage = true
+		return b, errors.New("is dropped as source code, so the image must have a copy of it there; add a build that copies it")
 	case !info.IsDir() && !v.ReadOnly && dataFile.MatchString(v.Target):
 		return b, errors.New("is a file that the program writes; keep it in a named volume")
 	}
@@ -166,25 +171,28 @@ func isEmptyDir(name string) bool {
 	return err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !slices.Contains(placeholders, e.Name()) })
 }
 
-// skipShieldingVolume handles a volume whose only purpose is to let the image's files,
-// such as node_modules, show through a bind mount. It reports whether v is one.
+// shieldsPackages reports whether a volume lets the image's packages show through a bind mount.
+func (s *service) shieldsPackages(outer types.ServiceVolumeConfig) bool {
+	return slices.ContainsFunc(s.Volumes, func(v types.ServiceVolumeConfig) bool { return isPackageVolume(v) && isBelow(v, outer) })
+}
+
+func isPackageVolume(v types.ServiceVolumeConfig) bool {
+	return v.Type == types.VolumeTypeVolume && packageDir.MatchString(path.Clean(v.Target))
+}
+
+// skipShieldingVolume drops a volume whose only purpose is to let the image's files,
+// such as node_modules, show through a dropped bind mount. It reports whether v is one.
 func (c *converter) skipShieldingVolume(s *service, v types.ServiceVolumeConfig) bool {
-	isPackages := packageDir.MatchString(path.Clean(v.Target))
-	if v.Type != types.VolumeTypeVolume || v.Source != "" && !isPackages {
+	isAnonymous := v.Type == types.VolumeTypeVolume && v.Source == ""
+	if s.ReadOnly || (!isAnonymous && !isPackageVolume(v)) {
 		return false
 	}
 
 	for _, outer := range s.Volumes {
-		if _, isInside := cutDir(v.Target, outer.Target); !isInside {
-			continue
-		}
-		if s.binds[outer.Target].isInImage && !s.ReadOnly {
-			c.addMountNote(s, v, "dropped with the mount at %s, because an empty volume would hide the image's files", outer.Target)
+		if isBelow(v, outer) && s.binds[outer.Target].isInImage {
+			c.addMountNote(s, v, "dropped with the mount at %s, so the image's files stay visible", outer.Target)
 			return true
 		}
-	}
-	if isPackages && s.build != nil {
-		c.addMountMissing(s, v, "starts empty, and hides what the build has installed there; remove it")
 	}
 	return false
 }

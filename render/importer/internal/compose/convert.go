@@ -10,7 +10,6 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"github.com/writ-dev/writ/cluster/envvar"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/importer/internal/source"
@@ -41,6 +40,8 @@ type converter struct {
 	// objects maps "volumes.NAME" and the like to the name of the object.
 	objects map[string]string
 	taken   map[string]source.Names // by section
+	// dependencies are the names of the Dependency documents.
+	dependencies source.Names
 	// stored has the objects of bind mounts, by their path on the host.
 	stored map[string][]fileObject
 
@@ -52,17 +53,15 @@ type converter struct {
 // service is a Compose service on its way to an app.
 type service struct {
 	types.ServiceConfig
-	// app is the name of the app, which is also its only host name.
-	app   string
-	unit  *source.Unit
-	spec  *source.Node
-	ports []port
-	// uses are the ports that it connects to. No port means all.
-	uses  map[*service][]int
-	isJob bool
-	// named are the services whose host names it has.
-	named     []*service
-	externals []envvar.Host
+	// app is the name of the app, and aliases are its other host names.
+	app     string
+	aliases []string
+	unit    *source.Unit
+	spec    *source.Node
+	ports   []port
+	isJob   bool
+	// named are the services whose host names are in its variables and commands.
+	named []*service
 	// build is nil unless the project builds its image.
 	build *build
 	// binds are its bind mounts by target.
@@ -77,6 +76,7 @@ func (s *service) key(names ...string) []string {
 // Convert reads Compose files and returns their services as apps.
 func Convert(ctx context.Context, o Options) (*Result, error) {
 	c := &converter{objects: map[string]string{}, taken: map[string]source.Names{}, stored: map[string][]fileObject{}}
+	c.dependencies = source.Names{}
 	c.Images = map[string]Image{}
 	c.Files = map[string]File{}
 	if err := c.locateDirs(o); err != nil {
@@ -95,9 +95,10 @@ func Convert(ctx context.Context, o Options) (*Result, error) {
 		c.addMissing([]string{"jobs", name}, "has no equivalent")
 	}
 	for _, name := range c.project.ServiceNames() {
-		s := &service{ServiceConfig: c.project.Services[name], spec: source.NewStruct(), uses: map[*service][]int{}}
-		if s.app = c.reserveName("services", name); s.app != name {
-			c.addNote(s.key(), "is named %s, also in variables and arguments; change other uses of the host name", s.app)
+		s := &service{ServiceConfig: c.project.Services[name], spec: source.NewStruct()}
+		s.app = c.reserveName("services", name)
+		if s.app != name {
+			c.addNote(s.key(), "is named %s", s.app)
 		}
 		s.unit = &source.Unit{Spec: s.spec.Set(source.NewString(s.app), "name")}
 		c.services, c.Project.Units = append(c.services, s), append(c.Project.Units, s.unit)
@@ -106,9 +107,10 @@ func Convert(ctx context.Context, o Options) (*Result, error) {
 	c.convertBuilds()
 	for _, s := range c.services {
 		c.readBinds(s)
+		c.readPorts(s)
 	}
-	c.findConnections()
-	c.reportUnreachable()
+	c.findJobs()
+	c.convertHostNames()
 
 	for _, s := range c.services {
 		if err := c.convertService(s); err != nil {
@@ -117,6 +119,7 @@ func Convert(ctx context.Context, o Options) (*Result, error) {
 	}
 	c.Project.Units = append(c.Project.Units, c.data...)
 	c.reportUnused()
+	c.reportNetworks()
 	return &c.Result, c.reportUnconverted()
 }
 
@@ -161,9 +164,4 @@ func (c *converter) reportUnused() {
 	report("volumes", c.project.VolumeNames())
 	report("configs", c.project.ConfigNames())
 	report("secrets", c.project.SecretNames())
-	for _, name := range c.project.NetworkNames() {
-		if name != "default" {
-			c.addNote([]string{"networks", name}, "has no equivalent: only Dependencies allow connections")
-		}
-	}
 }

@@ -14,8 +14,6 @@ import (
 type stage struct {
 	workDir string
 	copies  []stageCopy
-	// exposed are the arguments of EXPOSE.
-	exposed []string
 }
 
 // stageCopy is one source of a COPY or ADD instruction.
@@ -54,8 +52,6 @@ func parseStage(dockerfile, target string) *stage {
 		case current == nil:
 		case instruction == "WORKDIR":
 			current.workDir = current.resolvePath(arguments[0])
-		case instruction == "EXPOSE":
-			current.exposed = append(current.exposed, arguments...)
 		case instruction == "COPY", instruction == "ADD":
 			if from == "" || named[from] != nil {
 				current.addCopies(named[from], arguments)
@@ -88,7 +84,7 @@ func deriveStage(base *stage) *stage {
 	if base == nil {
 		return &stage{}
 	}
-	return &stage{workDir: base.workDir, copies: slices.Clone(base.copies), exposed: slices.Clone(base.exposed)}
+	return &stage{workDir: base.workDir, copies: slices.Clone(base.copies)}
 }
 
 func (s *stage) resolvePath(name string) string {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"path"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -40,9 +41,14 @@ func (c *converter) convertMounts(s *service) error {
 			continue
 		case v.Type == types.VolumeTypeVolume && v.Source != "":
 			mount = add(v.Source, v.Target).Set(source.NewString(c.convertVolume(s, v.Source)), "claim")
+			c.populateMount(s, v, mount)
 			s.stopBeforeUpdate()
+		case v.Type == types.VolumeTypeVolume && !s.needsMountAt(v):
+			c.addMountNote(s, v, "dropped, so the image's files stay visible; what is written there ends with the container, unless you name the volume")
+			continue
 		case v.Type == types.VolumeTypeVolume:
 			mount = add(v.Target, v.Target).Set(source.NewStruct(), "emptyDir")
+			c.populateMount(s, v, mount)
 			c.addNote(s.key("volumes"), "the anonymous volume %s is deleted with its pod; name it to keep the data", v.Target)
 		case v.Type == types.VolumeTypeTmpfs:
 			mount = add(v.Target, v.Target).Set(source.NewString("Memory"), "emptyDir", "medium")
@@ -85,6 +91,40 @@ func (c *converter) convertMounts(s *service) error {
 	return nil
 }
 
+func isCopyDisabled(v types.ServiceVolumeConfig) bool { return v.Volume != nil && v.Volume.NoCopy }
+
+// populateMount makes a volume start with the image's files, as in Docker.
+func (c *converter) populateMount(s *service, v types.ServiceVolumeConfig, mount *source.Node) {
+	if !isCopyDisabled(v) {
+		mount.Set(source.NewBool(true), "populate")
+		c.addMountNote(s, v, "starts with the image's files; if the image has no sh and cp, its init container fails, and you must remove populate")
+	}
+}
+
+// needsMountAt reports whether the container's own file system cannot stand in for an anonymous volume.
+func (s *service) needsMountAt(v types.ServiceVolumeConfig) bool {
+	isCovered := slices.ContainsFunc(s.Volumes, func(outer types.ServiceVolumeConfig) bool {
+		b := s.binds[outer.Target]
+		isMounted := b.isData || len(b.files) > 0 || (!isBindMount(outer) && outer.Source != "")
+		return isMounted && isBelow(v, outer)
+	})
+	return s.ReadOnly || isCopyDisabled(v) || isCovered
+}
+
+// isBelow reports whether the target of a mount is inside the target of another mount.
+func isBelow(v, outer types.ServiceVolumeConfig) bool {
+	_, isInside := cutDir(v.Target, outer.Target)
+	return isInside && v.Target != outer.Target
+}
+
+// sharesVolume reports whether two services mount the same named volume.
+func (s *service) sharesVolume(other *service) bool {
+	return slices.ContainsFunc(s.Volumes, func(v types.ServiceVolumeConfig) bool {
+		isSame := func(o types.ServiceVolumeConfig) bool { return o.Type == v.Type && o.Source == v.Source }
+		return v.Type == types.VolumeTypeVolume && v.Source != "" && slices.ContainsFunc(other.Volumes, isSame)
+	})
+}
+
 // stopBeforeUpdate keeps two versions of a server from sharing its files.
 func (s *service) stopBeforeUpdate() {
 	if !s.isJob {
@@ -115,7 +155,7 @@ func (c *converter) convertVolume(s *service, key string) string {
 		if c.project.Volumes[key].External {
 			report = c.addMissing
 		}
-		report([]string{"volumes", key}, "becomes an empty claim of %s; its data is not copied", claimSize)
+		report([]string{"volumes", key}, "becomes a new claim of %s; its data is not copied", claimSize)
 	}
 	return name
 }

@@ -28,7 +28,7 @@ var convertedKeys = strings.Fields(`
 	services.*.stop_grace_period services.*.restart services.*.scale services.*.pull_policy
 	services.*.cpus services.*.mem_limit services.*.mem_reservation services.*.hostname
 	services.*.container_name services.*.links services.*.expose services.*.tmpfs services.*.labels services.*.label_file
-	services.*.networks.*.aliases
+	services.*.networks.*.aliases services.*.network_mode
 	services.*.depends_on.*.condition services.*.depends_on.*.required
 	services.*.ports.*.target services.*.ports.*.published services.*.ports.*.protocol services.*.ports.*.host_ip
 	services.*.ports.*.mode services.*.ports.*.name services.*.ports.*.app_protocol
@@ -37,9 +37,9 @@ var convertedKeys = strings.Fields(`
 	services.*.deploy.replicas
 	services.*.deploy.resources.*.cpus services.*.deploy.resources.*.memory
 	services.*.volumes.*.type services.*.volumes.*.source services.*.volumes.*.target services.*.volumes.*.read_only
-	services.*.volumes.*.bind services.*.volumes.*.volume.subpath services.*.volumes.*.tmpfs.size
+	services.*.volumes.*.bind services.*.volumes.*.volume.subpath services.*.volumes.*.volume.nocopy services.*.volumes.*.tmpfs.size
 	services.*.configs.*.source services.*.configs.*.target services.*.secrets.*.source services.*.secrets.*.target
-	networks.*.name volumes.*.name volumes.*.external
+	networks.*.name networks.*.internal networks.*.external volumes.*.name volumes.*.external
 	configs.*.name configs.*.file configs.*.content configs.*.environment configs.*.external
 	secrets.*.name secrets.*.file secrets.*.content secrets.*.environment secrets.*.external
 `)
@@ -48,7 +48,7 @@ var convertedKeys = strings.Fields(`
 // of any other one makes the project incomplete.
 var harmlessKey = regexp.MustCompile(`^services\..+\.(` +
 	`logging|develop|attach|annotations|init|cpu_shares|oom_score_adj|memswap_limit|mem_swappiness|` +
-	`healthcheck\.start_(period|interval)|depends_on\..+\.restart|volumes\.\d+\.(consistency|volume\.nocopy)|` +
+	`healthcheck\.start_(period|interval)|depends_on\..+\.restart|volumes\.\d+\.consistency|` +
 	`deploy\.(labels|update_config|rollback_config|restart_policy)|` +
 	`build\.(tags|labels|cache_from|cache_to|no_cache|pull|provenance|sbom))$|` +
 	`^networks\.|^(volumes|configs|secrets)\..+\.labels$|^volumes\..+\.driver$`)

@@ -62,16 +62,13 @@ func newSeconds(d *types.Duration) *source.Node {
 
 func (c *converter) convertService(s *service) error {
 	c.convertImage(s)
-	s.unit.Definition = "#Worker"
-	switch {
-	case s.isJob:
+	s.unit.Definition = "#App"
+	if s.isJob {
 		s.unit.Definition = "#Job"
 		c.convertHook(s)
 		if len(s.ports) > 0 || s.HealthCheck != nil || s.GetScale() != 1 {
 			c.addNote(s.key(), "is a Job, which has no ports, healthcheck or replicas")
 		}
-	case len(s.ports) > 0:
-		s.unit.Definition = "#App"
 	}
 	if !s.isJob && s.GetScale() != 1 {
 		s.spec.Set(source.NewInt(s.GetScale()), "replicas")
@@ -94,9 +91,9 @@ func (c *converter) convertService(s *service) error {
 		convertHealthcheck(s)
 	}
 	c.convertDependencies(s)
-	c.convertExternals(s)
+	c.checkJobOrder(s)
 	c.convertProcess(s)
-	s.spec.Order("name", "image", "replicas", "command", "args", "ports", "env", "mounts", "resources", "probes", "dependencies", "securityContext")
+	s.spec.Order("name", "image", "replicas", "command", "args", "aliases", "allPorts", "ports", "env", "mounts", "resources", "probes", "dependencies", "securityContext")
 	return nil
 }
 
@@ -118,9 +115,6 @@ func (c *converter) convertImage(s *service) {
 		c.addNote(s.key("pull_policy"), "%s has no equivalent", s.PullPolicy)
 	}
 	s.spec.Set(newOptionalString(policy), "container", "imagePullPolicy")
-	if class := s.findProduct(); (class == "postgres" || class == "redis") && c.isUsed(s) {
-		c.addNote(s.key(), "keeps its image and credentials; for a provisioned server, depend on class: %q instead (docs/provisioning.md)", class)
-	}
 }
 
 // escapeReferences keeps Kubernetes from expanding $(NAME) and $$.
@@ -249,6 +243,9 @@ func (c *converter) convertProcess(s *service) {
 	s.spec.Set(newFlag(s.Tty), "container", "tty").Set(newFlag(s.StdinOpen), "container", "stdin")
 	// Kubernetes would set variables such as REDIS_PORT=tcp://..., which programs misread.
 	s.spec.Set(source.NewBool(false), "pod", "enableServiceLinks")
+	if !s.isJob && s.GetScale() == 1 { // the pod resolves its own name before it is ready
+		s.spec.Set(source.NewString(s.app), "pod", "hostname")
+	}
 	if !s.isJob && !slices.Contains([]string{"", types.RestartPolicyAlways, types.RestartPolicyUnlessStopped}, s.Restart) {
 		report := c.addNote
 		if len(s.ports) == 0 && s.Restart == types.RestartPolicyNo { // likely a task, which would run again and again
