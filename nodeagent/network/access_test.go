@@ -64,6 +64,27 @@ func TestTrafficOutlivesItsEdge(t *testing.T) {
 	}
 }
 
+func TestEdgeOnAllPorts(t *testing.T) {
+	f := newFabric(t)
+	web, store, other := pod(t, f, 1), pod(t, f, 2), pod(t, f, 3)
+	store.echo(6379)
+	web.echo(80)
+
+	program(t, f, State{Edges: []Edge{edge(web, store, UDP, 0)}})
+	web.works("udp", store.addr(6379))
+	web.refused("tcp", store.addr(6379), store)
+	other.refused("udp", store.addr(6379), store)
+	store.refused("udp", web.addr(80), web)
+
+	want := Count{Packets: 2, Bytes: 66}
+	if got, err := f.CollectTraffic(); err != nil || got[edge(web, store, UDP, 6379)] != want {
+		t.Errorf("collected %v, %v; want %v on the port that was used", got, err, want)
+	}
+
+	program(t, f, State{})
+	web.refused("udp", store.addr(6379), store)
+}
+
 func TestFullTrafficSetIsReported(t *testing.T) {
 	f := newFabric(t)
 	web, store := pod(t, f, 1), pod(t, f, 2)

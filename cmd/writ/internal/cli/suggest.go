@@ -30,9 +30,14 @@ current directory for --write, and on Kubernetes if that has a writ.yaml.
 --write makes an edit only if rendering all environments again shows that no other document
 changes and no check begins to fail. If anything is skipped, the exit code is 1.
 
+--narrow instead reduces the dependencies on "NAME:*" and on any public host, such as those
+of an imported Compose project, to the traffic that Writ's cluster has counted. It removes
+the unused, and says which it keeps and why. Exercise every feature first.
+
 Environments that share a workload's source get its new Dependency too. In JSON, a
 suggestion that is not a Dependency has the kind Offer, Caller or Service.`,
 		Example: `  writ suggest app --write
+  writ suggest app --narrow --write
   writ suggest --env prod --target kube
   writ suggest -n shop -o cue`,
 		ValidArgsFunction: completeDirs,
@@ -47,6 +52,9 @@ suggestion that is not a Dependency has the kind Offer, Caller or Service.`,
 			if o.Write && o.Output != "" && o.Output != "json" {
 				return terminal.UsageError("--write uses the language of each file, and supports -o text and json")
 			}
+			if o.Narrow && o.Output != "" && o.Output != "json" {
+				return terminal.UsageError("--narrow supports -o text and json")
+			}
 
 			if o.Config, err = a.buildConfig(&src, cmd.Flags().Arg(0)); err != nil {
 				return err
@@ -59,7 +67,8 @@ suggestion that is not a Dependency has the kind Offer, Caller or Service.`,
 
 	src.register(cmd)
 	a.targetFlag(cmd)
-	cmd.Flags().BoolVar(&o.Write, "write", false, "add the declarations to the project's source")
+	cmd.Flags().BoolVar(&o.Write, "write", false, "make the changes in the project's source")
+	cmd.Flags().BoolVar(&o.Narrow, "narrow", false, "reduce dependencies on any port or any public host to what was used")
 	cmd.Flags().StringVarP(&o.Namespace, "namespace", "n", "", "namespace (default: all)")
 	a.outputFlag(cmd, &o.Output, "cue", "jsonnet")
 	cmd.Flag("output").Usage = "yaml, cue or jsonnet for declarations, json for a report (default: text, in the language of each workload)"

@@ -68,6 +68,7 @@ func TestApplicationsUp(t *testing.T) {
 	}{
 		{"notes", notesImages},
 		{"miniflux", minifluxImages},
+		{"miniflux_compose", minifluxImages},
 		{"wordpress", wordPressImages},
 		{"released_instances", slices.Concat(notesImages, wordPressImages[:1])},
 	} {

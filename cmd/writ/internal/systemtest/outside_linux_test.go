@@ -41,7 +41,7 @@ var outsideHosts = map[string]string{
 }
 
 // startOutside plays the hosts of 192.0.2.0/24 and 192.168.7.0/24. On port 8000 each answers HTTP
-// with its address; /queries lists the names that the DNS server was asked for.
+// with its address; /queries lists the names that the DNS server was asked for, and /feed.xml is a feed.
 // Some also answer on port 80, or echo UDP on port 8000.
 func startOutside(t *testing.T) {
 	lo, err := netlink.LinkByName("lo")
@@ -71,6 +71,11 @@ func startOutside(t *testing.T) {
 	}))
 
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/feed.xml" {
+			fmt.Fprintln(w, `<rss version="2.0"><channel><title>News</title><item><title>First entry</title><guid>1</guid></item></channel></rss>`)
+			return
+		}
+
 		fmt.Fprintln(w, r.Context().Value(http.LocalAddrContextKey))
 		if r.URL.Path == "/queries" {
 			for name := range queries.Range {

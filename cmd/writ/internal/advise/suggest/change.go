@@ -22,7 +22,7 @@ type edit struct {
 	steps []step
 }
 
-// change is something to add to the source.
+// change is something to alter in the source.
 type change struct {
 	title string
 	// entries are the suggestions that it makes.

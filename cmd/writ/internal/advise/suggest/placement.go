@@ -23,14 +23,13 @@ type declaration struct {
 // listPlacements returns the ways to add declarations beside a workload: as options of its
 // app, or as documents at the end of its file.
 func listPlacements(workload render.Document, declarations []declaration) []edit {
-	template, path := api.PodTemplate(workload.Object)
-	if template == nil {
+	positions := listPositions(workload)
+	if len(positions) == 0 {
 		return nil
 	}
-	positions := []diag.Position{workload.Origin.Field(".metadata.name"), workload.Origin.Field(path + ".spec.containers[0].image"), workload.Origin.Pos}
 
 	var options, documents []edit
-	for _, at := range slices.Compact(positions) {
+	for _, at := range positions {
 		switch outline.Detect(at.File) {
 		case outline.CUE:
 			options = append(options, placeOptions(at, declarations, false))
@@ -48,6 +47,15 @@ func listPlacements(workload render.Document, declarations []declaration) []edit
 		return append(options, documents...)
 	}
 	return documents
+}
+
+// listPositions returns the places in the source that may be inside a workload's app.
+func listPositions(workload render.Document) []diag.Position {
+	template, path := api.PodTemplate(workload.Object)
+	if template == nil {
+		return nil
+	}
+	return slices.Compact([]diag.Position{workload.Origin.Field(".metadata.name"), workload.Origin.Field(path + ".spec.containers[0].image"), workload.Origin.Pos})
 }
 
 func placeOptions(at diag.Position, declarations []declaration, merges bool) edit {

@@ -1,5 +1,6 @@
 // Package suggest runs 'writ suggest': it reads a cluster of either type and a project, and
-// prints the missing declarations or writes them to the source.
+// prints the missing declarations or writes them to the source. It also narrows wide declarations
+// to the traffic that they have carried.
 //
 // It writes an edit only if rendering all environments with it shows that the intended
 // documents change, that no others do, and that no check begins to fail.
@@ -30,6 +31,8 @@ type Options struct {
 	// Output is "json" or an undeclared.Language.
 	Output string
 	Write  bool
+	// Narrow reduces the declarations on any port or any public host, instead of adding others.
+	Narrow bool
 }
 
 // session is a connection, and the project if there is one.
@@ -39,6 +42,8 @@ type session struct {
 	isKubernetes bool
 	project      *project.Project
 	environment  render.Environment
+	// bundle is the selected environment of project.
+	bundle *render.Bundle
 }
 
 // Run prints or writes the suggestions.
@@ -53,6 +58,11 @@ func Run(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
+
+	if o.Narrow {
+		return s.narrow(ctx)
+	}
+	s.mentionNarrowing(ctx)
 
 	var report *undeclared.Report
 	if s.isKubernetes {
@@ -72,7 +82,7 @@ func Run(ctx context.Context, o Options) error {
 }
 
 func (s *session) open(ctx context.Context) (err error) {
-	if !s.HasProject && !s.Write {
+	if !s.HasProject && !s.Write && !s.Narrow {
 		if err := s.connect(ctx, ""); err != nil {
 			return err
 		}
@@ -128,8 +138,9 @@ func (s *session) loadProject(ctx context.Context) (*undeclared.Project, error) 
 	if len(s.findSection()) > 1 {
 		section = s.environment.Kubernetes
 	}
+	s.bundle = result.Environments[0].Bundle
 	release, _ := s.project.Release(s.environment)
-	return undeclared.NewProject(result.Environments[0].Bundle, release, section, locate.From(s.project.Root)), nil
+	return undeclared.NewProject(s.bundle, release, section, locate.From(s.project.Root)), nil
 }
 
 // findSection returns the path in writ.yaml of the settings to extend. Callers and addresses

@@ -30,17 +30,21 @@ func Scan(file, text string) Source {
 type Insertion struct {
 	Offset int
 	Text   string
+	// Replaced is the number of bytes at Offset that Text takes the place of.
+	Replaced int
 }
 
 // Apply returns the text with the insertion.
-func (s Source) Apply(i Insertion) string { return s.Text[:i.Offset] + i.Text + s.Text[i.Offset:] }
+func (s Source) Apply(i Insertion) string {
+	return s.Text[:i.Offset] + i.Text + s.Text[i.Offset+i.Replaced:]
+}
 
 // insert uses the file's line endings.
 func (s Source) insert(offset int, text string) Insertion {
 	if strings.Contains(s.Text, "\r\n") {
 		text = strings.ReplaceAll(text, "\n", "\r\n")
 	}
-	return Insertion{offset, text}
+	return Insertion{Offset: offset, Text: text}
 }
 
 func (s Source) appendLines(text string) Insertion {
@@ -111,6 +115,29 @@ func (s Source) InsertField(object, next *outline.Node, f Field) (Insertion, boo
 		return s.InsertField(have, nil, rest)
 	}
 	return s.insert(s.trimEnd(have), " + { "+s.formatField(rest)+" }"), true
+}
+
+// ReplaceValue gives a field another value.
+func (s Source) ReplaceValue(field *outline.Node, value string) Insertion {
+	return Insertion{Offset: field.Inner, Text: " " + value, Replaced: s.trimEnd(field) - field.Inner}
+}
+
+// RemoveField removes a field of CUE or Jsonnet with its comma, and its lines if it has them to itself.
+func (s Source) RemoveField(field *outline.Node) Insertion {
+	for field.Parent.IsField() { // as in a: b: 1
+		field = field.Parent
+	}
+
+	start := field.Start
+	if start > 0 && strings.ContainsRune(`"'`, rune(s.Text[start-1])) {
+		start--
+	}
+	rest := strings.TrimLeft(strings.TrimPrefix(s.Text[s.trimEnd(field):], ","), " \t\r")
+	if indent, isFirst := s.findIndent(start); isFirst && strings.HasPrefix(rest, "\n") {
+		start -= len(indent)
+		rest = rest[1:]
+	}
+	return Insertion{Offset: start, Replaced: len(s.Text) - len(rest) - start}
 }
 
 func findBracket(field *outline.Node, bracket byte) *outline.Node {

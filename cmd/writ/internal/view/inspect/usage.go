@@ -55,6 +55,8 @@ type DependencyUsage struct {
 	SharedBy int `json:"sharedBy,omitempty"`
 	api.Traffic
 	Resources
+	// Ports are the ports that a Dependency on any port of a Service has used, such as "8123/TCP".
+	Ports []string `json:"ports,omitempty"`
 }
 
 // ConsumerUsage is what an originator uses, directly and through its instances.
@@ -162,6 +164,9 @@ func (u Usage) describeDependency(s access.State, d *api.Dependency, reports []a
 	for _, r := range reports {
 		row.Traffic = row.Add(r.Dependencies[string(d.UID)])
 	}
+	if t := d.TargetService(); t != nil && access.WantsAnyPort(t.Ports) {
+		row.Ports = listUsedPorts(d, reports)
+	}
 	switch {
 	case d.Status.Phase == access.Denied || d.Status.Phase == access.AwaitingConsent:
 		row.State = "denied"
@@ -173,4 +178,17 @@ func (u Usage) describeDependency(s access.State, d *api.Dependency, reports []a
 		row.State = "unused"
 	}
 	return row
+}
+
+func listUsedPorts(d *api.Dependency, reports []api.AccessReport) (ports []string) {
+	for _, r := range reports {
+		for account := range r.Dependencies {
+			if port, isOwn := strings.CutPrefix(account, string(d.UID)+":"); isOwn {
+				ports = append(ports, port)
+			}
+		}
+	}
+
+	slices.Sort(ports)
+	return slices.Compact(ports)
 }
