@@ -129,7 +129,7 @@ var (
 			"replicas": {`2`},
 		}, map[string][]string{"ports": append([]string{`{"80": {"port": 80}}`, `{"a-name-too-long1": {"port": 80}}`}, badPorts...)}),
 		brief.with("App", "app", []string{`"allPorts": true`}, map[string][]string{
-			"aliases": {`[]`, `["a", "b"]`},
+			"aliases": {`[]`},
 			"ports":   {`{}`, `{"web": {"port": 80, "public": true, "nodePort": 30000}, "b": {"port": 1, "target": 2, "appProtocol": "grpc"}}`},
 		}, map[string][]string{"aliases": {`["A"]`, `"a"`}}),
 		brief.with("Worker", "worker", nil, map[string][]string{

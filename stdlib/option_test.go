@@ -44,7 +44,7 @@ var samples = map[string]string{
 
 // choices have the fields of which a definition needs one.
 var choices = map[string][]string{
-	"#Mount":            {"secret", "configMap", "claim", "emptyDir"},
+	"#Mount":            {"claim", "secret", "configMap", "emptyDir"},
 	"#Probe":            {"exec", "http", "tcp", "grpc"},
 	"#Probes":           {"exec", "http", "tcp", "grpc"},
 	"#EnvFrom":          {"secret", "configMap"},

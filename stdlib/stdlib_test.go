@@ -37,6 +37,7 @@ func TestTwins(t *testing.T) {
 		"full":       {documents: 7, inputs: map[string]string{"image_web": "web@sha256:2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881"}},
 		"blueprints": {documents: 22},
 		"workflow":   {documents: 1 + 3*2 + 1 + 1},
+		"populate":   {documents: 5},
 		"many":       {documents: 4*3 + 3},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -103,7 +104,7 @@ func TestMistakes(t *testing.T) {
 		name, cue, jsonnet string
 		wantCUE, want      string
 	}{
-		{"unknown field", `replica: 2`, `replica: 2`, "replica: field not allowed", "has no field replica; it has alerts, args"},
+		{"unknown field", `replica: 2`, `replica: 2`, "replica: field not allowed", "has no field replica; it has alerts, aliases"},
 		{"bad name of a port", `ports: "HTTP": port: 80`, `ports: { HTTP: { port: 80 } }`, "ports.HTTP: field not allowed", "ports.HTTP: the name of a port is lower-case"},
 		{"port that is no number", `ports: http: port: "80"`, `ports: { http: { port: '80' } }`, `ports.http.port`, `ports.http.port: must be an integer from 1 to 65535, not "80"`},
 		{"negative replicas", `replicas: -1`, `replicas: -1`, "replicas must be an integer, 0 or more", "replicas: must be an integer"},

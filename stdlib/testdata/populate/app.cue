@@ -2,4 +2,12 @@ package populate
 
 import "writ.dev/app"
 
-web: app.#Worker & {name: "web", image: "web:1", mounts: www: {path: "/www", emptyDir: {}, populate: true}}
+web: app.#App & {
+	name:     "web"
+	image:    "web:1"
+	allPorts: true
+	aliases: ["origin"]
+	ports: http: {port: 80, public: true, nodePort: 30000, appProtocol: "http"}
+	mounts: www: {path: "/www", emptyDir: {}, populate: true}
+	container: imagePullPolicy: "Never"
+}
