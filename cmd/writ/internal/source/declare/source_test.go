@@ -40,6 +40,22 @@ func TestInsertField(t *testing.T) {
 	}
 }
 
+func TestRemoveField(t *testing.T) {
+	for _, c := range []struct{ file, text, want string }{
+		{"a.cue", "a: {\n\tb: 1\n\t\"x-y\": s: \"HERE\"\n\tc: 2\n}\n", "a: {\n\tb: 1\n\tc: 2\n}\n"},
+		{"a.cue", "a: {x: s: \"HERE\", c: 2}\n", "a: {c: 2}\n"},
+		{"a.cue", "a: {\r\n\tx: y: \"HERE\"\r\n\tc: 2\r\n}\r\n", "a: {\r\n\tc: 2\r\n}\r\n"},
+		{"a.cue", "a: {\n\tx: \"HERE\" // why\n\tc: 2\n}\n", "a: {\n\tc: 2\n}\n"},
+		{"a.jsonnet", "{\n  'x-y': 'HERE',\n  c: 2,\n}\n", "{\n  c: 2,\n}\n"},
+	} {
+		s := Scan(c.file, c.text)
+		field := s.Root.Find(strings.Index(c.text, "HERE")).FindField()
+		if got := s.Apply(s.RemoveField(field)); got != c.want {
+			t.Errorf("%q: got %q, want %q", c.text, got, c.want)
+		}
+	}
+}
+
 func TestInsertItem(t *testing.T) {
 	for _, c := range []struct{ file, text, want string }{
 		{"f.yaml", "a: []\n", "a: [\"n\"]\n"},
