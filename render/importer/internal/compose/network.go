@@ -50,12 +50,11 @@ func (c *converter) reachesInternet(s *service) bool {
 // convertDependencies declares all that the networks of a service let it reach.
 func (c *converter) convertDependencies(s *service) {
 	for _, target := range c.listNeighbors(s) {
-		dependency := c.addDependency(s, target.app, target.app+":*")
-		if c.awaits(s, target) {
-			dependency.Set(source.NewString("ready"), "start")
-		}
-		for _, alias := range target.aliases {
-			c.addDependency(s, alias, alias+":*")
+		for _, name := range slices.Concat([]string{target.app}, target.aliases) {
+			dependency := c.addDependency(s, name, name+":*")
+			if c.awaits(s, target) {
+				dependency.Set(source.NewString("ready"), "start")
+			}
 		}
 	}
 	if !s.isJob && s.GetScale() > 1 && len(c.listNetworks(s)) > 0 {
