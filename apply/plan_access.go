@@ -26,7 +26,9 @@ func (a Access) FormatTarget() string {
 	}
 
 	text := a.Target
-	if a.Backend != "" {
+	if a.Backend != "" && strings.HasSuffix(a.Target, ":*") {
+		text += " at " + a.Backend + ":*"
+	} else if a.Backend != "" {
 		text += fmt.Sprintf(" at %s:%d", a.Backend, a.Port)
 	}
 	return strings.TrimSuffix(text+"/"+a.Protocol, "/")
