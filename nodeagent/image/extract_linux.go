@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	ctrarchive "github.com/containerd/containerd/v2/pkg/archive"
+	ctrfs "github.com/containerd/continuity/fs"
 	"golang.org/x/sys/unix"
 
 	"github.com/writ-dev/writ/cluster/imagearchive"
@@ -26,6 +27,8 @@ const whiteoutPrefix, whiteoutOpaque = ".wh.", ".wh..wh..opq"
 type layerApplier struct {
 	root    string
 	entries int
+	// isShared says that the files of lower layers are hard links into other trees.
+	isShared bool
 	// current is the name of the entry being applied, for errors.
 	current string
 	// written holds this layer's paths and their parents.
@@ -35,9 +38,10 @@ type layerApplier struct {
 }
 
 // applyLayer applies a layer to dir, which holds the layers below it. Links
-// are resolved as if dir were the root directory.
-func applyLayer(ctx context.Context, r io.Reader, dir string) error {
-	a := &layerApplier{root: dir, written: map[string]bool{dir: true}, owners: map[[2]int]bool{}}
+// are resolved as if dir were the root directory. If isShared is set, a
+// layer that would change a lower file in place fails with errCannotShare.
+func applyLayer(ctx context.Context, r io.Reader, dir string, isShared bool) error {
+	a := &layerApplier{root: dir, isShared: isShared, written: map[string]bool{dir: true}, owners: map[[2]int]bool{}}
 	_, err := ctrarchive.Apply(ctx, dir, r, ctrarchive.WithFilter(a.filterEntry), ctrarchive.WithConvertWhiteout(a.applyWhiteout))
 	switch {
 	case ctx.Err() != nil:
@@ -68,6 +72,9 @@ func (a *layerApplier) filterEntry(h *tar.Header) (bool, error) {
 	case imagearchive.IsSparse(h):
 		return false, errors.New("is a sparse file, which image layers cannot have")
 	}
+	if a.isShared && h.Typeflag == tar.TypeLink && !a.hasWritten(h.Linkname) {
+		return false, errCannotShare // the link's owner, mode and time would apply to its target
+	}
 	if !a.canChown(h.Uid, -1) {
 		h.Uid, h.Mode = os.Geteuid(), h.Mode&^unix.S_ISUID
 	}
@@ -82,6 +89,13 @@ func (a *layerApplier) filterEntry(h *tar.Header) (bool, error) {
 		return ok && !a.keepsXattr(name)
 	})
 	return true, nil
+}
+
+// hasWritten reports whether a name leads to an entry of this layer.
+func (a *layerApplier) hasWritten(name string) bool {
+	dir, base := filepath.Split(name)
+	dir, err := ctrfs.RootPath(a.root, dir)
+	return err == nil && a.written[filepath.Join(dir, base)]
 }
 
 // canChown asks the kernel whether this process can give files to an owner.

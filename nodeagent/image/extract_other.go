@@ -8,6 +8,8 @@ import (
 	"io"
 )
 
-func applyLayer(context.Context, io.Reader, string) error {
+func applyLayer(context.Context, io.Reader, string, bool) error {
 	return errors.New("unpacking an image needs Linux")
 }
+
+func linkTree(context.Context, string, string) error { return errCannotShare }

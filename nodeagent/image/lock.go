@@ -125,7 +125,7 @@ func HoldLayer(ctx context.Context, layer string) (release func(), err error) {
 	return s.leaseImage(ctx, hex)
 }
 
-// parseTreeName returns the manifest digest in the name of a directory of rootfs/.
+// parseTreeName returns the manifest digest, or the key of a base, in the name of a directory of rootfs/.
 func parseTreeName(name string) (hex string, ok bool) {
 	rest, ok := strings.CutPrefix(name, treePrefix)
 	hex, _, _ = strings.Cut(rest, "-")

@@ -99,7 +99,7 @@ func (s *Store) removeEntries(remove func(index *v1.IndexManifest, claim func(he
 	return s.emptyTrash()
 }
 
-// trashTrees renames the unpacked trees of removed images, so that a partly
+// trashTrees renames the unpacked trees and bases of removed images, so that a partly
 // deleted tree is never taken for a complete one.
 func (s *Store) trashTrees(index *v1.IndexManifest, claim func(hex string) bool) error {
 	dir := filepath.Join(s.dir, "rootfs")
@@ -107,9 +107,10 @@ func (s *Store) trashTrees(index *v1.IndexManifest, claim func(hex string) bool)
 	if err != nil {
 		return err
 	}
+	bases := s.listNeededBases(index)
 	for _, e := range entries {
 		hex, current := parseTreeName(e.Name())
-		if !current || hasImage(index, hex) || !claim(hex) {
+		if !current || hasImage(index, hex) || bases[hex] || !claim(hex) {
 			continue
 		}
 		if err := moveToTrash(filepath.Join(dir, e.Name())); err != nil {

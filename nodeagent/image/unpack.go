@@ -128,19 +128,7 @@ func (s *Store) unpackEntry(ctx context.Context, entry v1.Descriptor) (Rootfs, e
 	}
 	dir := s.unsyncedTreePath(entry.Digest.Hex) + syncedSuffix
 	if _, err := os.Stat(dir); err != nil {
-		err := s.buildTree(ctx, dir, func(tmp string) error {
-			img, err := layout.Path(s.dir).Image(entry.Digest)
-			if err != nil {
-				return err
-			}
-			for i, layer := range manifest.Layers {
-				if err := unpackLayer(ctx, img, layer.Digest, config.RootFS.DiffIDs[i], tmp); err != nil {
-					return fmt.Errorf("layer %s: %w", layer.Digest, err)
-				}
-			}
-			return nil
-		})
-		if err != nil {
+		if err := s.unpackTree(ctx, entry, listLayers(manifest, config), dir); err != nil {
 			return Rootfs{}, err
 		}
 	}
@@ -153,6 +141,31 @@ func (s *Store) unpackEntry(ctx context.Context, entry v1.Descriptor) (Rootfs, e
 			Volumes: slices.Sorted(maps.Keys(c.Volumes)),
 		},
 	}, nil
+}
+
+// unpackTree creates dir with the files of an image. Pulled and uploaded images come from others,
+// so they never share files.
+func (s *Store) unpackTree(ctx context.Context, entry v1.Descriptor, layers []storedLayer, dir string) error {
+	img, err := layout.Path(s.dir).Image(entry.Digest)
+	if err != nil {
+		return err
+	}
+
+	if !originOf(entry).pulled {
+		err := s.buildTree(ctx, dir, func(tmp string) error { return s.unpackOnBase(ctx, img, layers, tmp) })
+		if !errors.Is(err, errCannotShare) {
+			return err
+		}
+	}
+
+	return s.buildTree(ctx, dir, func(tmp string) error {
+		for _, layer := range layers {
+			if err := unpackLayer(ctx, img, layer, tmp, false); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // idMappingKey identifies what determines the owners of unpacked files on disk.
@@ -191,8 +204,15 @@ func (s *Store) buildTree(ctx context.Context, dir string, fill func(tmp string)
 	return atomicfile.RenameTree(root, dir)
 }
 
-func unpackLayer(ctx context.Context, img v1.Image, layer, diffID v1.Hash, dir string) error {
-	blob, err := img.LayerByDigest(layer)
+// unpackLayer applies and verifies a layer. isShared is as in applyLayer.
+func unpackLayer(ctx context.Context, img v1.Image, layer storedLayer, dir string, isShared bool) (err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("layer %s: %w", layer.blob.Digest, err)
+		}
+	}()
+
+	blob, err := img.LayerByDigest(layer.blob.Digest)
 	if err != nil {
 		return err
 	}
@@ -203,14 +223,14 @@ func unpackLayer(ctx context.Context, img v1.Image, layer, diffID v1.Hash, dir s
 	defer content.Close()
 	sum := sha256.New()
 	stream := io.TeeReader(&source{ctx: ctx, r: content, left: maxLayer}, sum)
-	if err := applyLayer(ctx, stream, dir); err != nil {
+	if err := applyLayer(ctx, stream, dir, isShared); err != nil {
 		return err
 	}
 	// What follows the archive's end belongs to the digest too.
 	if _, err := io.Copy(io.Discard, stream); err != nil {
 		return err
 	}
-	if diffID.Algorithm != "sha256" || hex.EncodeToString(sum.Sum(nil)) != diffID.Hex {
+	if layer.diffID.Algorithm != "sha256" || hex.EncodeToString(sum.Sum(nil)) != layer.diffID.Hex {
 		return errDamaged
 	}
 	return nil

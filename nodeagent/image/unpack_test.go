@@ -299,7 +299,7 @@ func FuzzExtract(f *testing.F) {
 			t.Fatal(err)
 		}
 		// A bad archive is an error, which is fine.
-		_ = applyLayer(t.Context(), bytes.NewReader(data), inner)
+		_ = applyLayer(t.Context(), bytes.NewReader(data), inner, false)
 		for path, want := range map[string]string{parent: "a", filepath.Dir(inner): "root"} {
 			entries, err := os.ReadDir(path)
 			if err != nil || len(entries) != 1 || entries[0].Name() != want {
