@@ -64,7 +64,7 @@ func Reenter(args []string) (code int, err error) {
 		for {
 			select {
 			case s := <-signals:
-				if !fromTerminal(s) {
+				if !IsFromTerminal(s) {
 					// It may have ended meanwhile, which is no error.
 					_ = cmd.Process.Signal(s)
 				}
@@ -81,22 +81,6 @@ func Reenter(args []string) (code int, err error) {
 		return 0, fmt.Errorf("wait for the program in the user namespace: %w", err)
 	}
 	return exitCode(cmd.ProcessState), nil
-}
-
-// fromTerminal tells whether a signal was sent by the terminal, which sends to
-// every process of the foreground group, so that the other program has it
-// already: twice would mean "stop at once" to many.
-func fromTerminal(s os.Signal) bool {
-	if s != syscall.SIGINT && s != syscall.SIGQUIT {
-		return false
-	}
-	tty, err := unix.Open("/dev/tty", unix.O_RDONLY|unix.O_NOCTTY|unix.O_CLOEXEC, 0)
-	if err != nil {
-		return false
-	}
-	defer unix.Close(tty)
-	foreground, err := unix.IoctlGetInt(tty, unix.TIOCGPGRP)
-	return err == nil && foreground == unix.Getpgrp()
 }
 
 func exitCode(state *os.ProcessState) int {

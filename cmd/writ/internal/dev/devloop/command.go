@@ -17,6 +17,7 @@ import (
 
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/published"
+	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
 )
 
 // The exit codes of a command that does not start or is killed, as in a shell.
@@ -133,7 +134,7 @@ func (c *Command) Execute(variables []string) (code int, _ error) {
 	for {
 		select {
 		case s := <-signals:
-			if !isFromTerminal(s) {
+			if !sandbox.IsFromTerminal(s) {
 				_ = cmd.Process.Signal(s) // it may have ended meanwhile
 			}
 		case err := <-ended:

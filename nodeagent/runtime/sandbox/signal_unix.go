@@ -1,6 +1,6 @@
 //go:build unix
 
-package devloop
+package sandbox
 
 import (
 	"os"
@@ -9,9 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// isFromTerminal reports whether the terminal has sent a signal to the command as well. Many
+// IsFromTerminal reports whether the terminal has sent a signal to the child processes too. Many
 // programs take a second Ctrl-C for an order to skip their clean-up.
-func isFromTerminal(s os.Signal) bool {
+func IsFromTerminal(s os.Signal) bool {
 	if s != syscall.SIGINT && s != syscall.SIGQUIT {
 		return false
 	}
