@@ -80,6 +80,10 @@ type Options struct {
 	HTTPPort, HTTPSPort uint16
 	// Ports, if set, keeps the ports of Ingresses and LoadBalancer Services between runs.
 	Ports PortMemory
+	// YieldsPorts is for a temporary cluster beside others on one machine. A node port, HTTPPort or
+	// HTTPSPort that is taken moves to any free port, and Ingresses leave their default ports
+	// alone. Ports learns each open node port, under [NameNodePort].
+	YieldsPorts bool
 	// Proxies are those in front of Ingresses. It may be nil.
 	Proxies *Proxies
 	// APIAddress is the API server's host:port, for pods that depend on the API.

@@ -253,9 +253,15 @@ func (p *publisher) ensureServicePort(s *corev1.Service, port dataplane.Port) {
 	}
 	about := referTo(api.Service, &s.ObjectMeta)
 	name := fmt.Sprintf("LoadBalancer %s/%s:%d/%s", s.Namespace, s.Name, port.Number, port.Protocol)
+	mayMove := port.Role == dataplane.NodePort && p.a.o.YieldsPorts
+	if mayMove {
+		name = NameNodePort(port.Number, port.Protocol)
+		numbers = append(numbers, 0)
+	}
+
 	if err := p.ensureRemembered(name, port, numbers, reserved); err != nil {
 		p.warn(about, reason, fmt.Sprintf("cannot publish port %d of the Service: %v", port.Backend.Port.Number, err))
-	} else if !slices.Contains(withFallbacks(port.Number), p.open[port]) {
+	} else if !mayMove && !slices.Contains(withFallbacks(port.Number), p.open[port]) {
 		p.warnForCluster(about, "LoadBalancerPortMoved", fmt.Sprintf("port %d is reserved or in use on the node, so it is published as port %d", port.Number, p.open[port]))
 	}
 }

@@ -1,6 +1,7 @@
 package nodeagent
 
 import (
+	"fmt"
 	"net"
 	"slices"
 	"strconv"
@@ -17,6 +18,11 @@ type PortMemory interface {
 	Recall(name string) int32
 	// Remember records a port that is now open.
 	Remember(name string, port int32)
+}
+
+// NameNodePort returns the name under which a PortMemory learns where a node port is open.
+func NameNodePort(number int32, protocol corev1.Protocol) string {
+	return fmt.Sprintf("node port %d/%s", number, protocol)
 }
 
 // ensureRemembered is ensureOpen for a named port. If there is a choice, it prefers the
@@ -55,7 +61,12 @@ func (p *publisher) findIngressPort(role dataplane.Role) (dataplane.Port, []int3
 	if chosen != 0 {
 		numbers = []int32{int32(chosen)}
 	}
-	return dataplane.Port{Role: role, Protocol: corev1.ProtocolTCP, Host: p.address.listen, Number: numbers[0]}, numbers
+
+	port := dataplane.Port{Role: role, Protocol: corev1.ProtocolTCP, Host: p.address.listen, Number: numbers[0]}
+	if p.a.o.YieldsPorts {
+		numbers = slices.Compact([]int32{int32(chosen), 0})
+	}
+	return port, numbers
 }
 
 // listReserved returns the ports that a LoadBalancer must leave alone, although they

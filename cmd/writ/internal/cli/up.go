@@ -32,7 +32,8 @@ prints its error and leaves the application running.
 With a COMMAND, run it on this machine once the application is ready, stop, and exit with its
 exit code. It gets KUBECONFIG, WRIT_KUBECONFIG, WRIT_URL_NAME for each published Ingress or
 Service, and WRIT_URL if there is only one URL. The run starts without data and keeps none,
-unless --data is set. If the application does not become ready, the exit code is 1.
+unless --data is set. It has a cluster of its own, so the project may be up meanwhile. If the
+application does not become ready, the exit code is 1.
 
 The URLs stay the same between runs. With edition 2027 in writ.yaml, so does the data of each
 environment, until --reset or --delete-data deletes it. Without the edition, only --data keeps it.

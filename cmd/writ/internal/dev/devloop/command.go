@@ -86,6 +86,12 @@ func (c *Command) Run(ctx context.Context, t Target) error {
 	}
 	defer remove()
 
+	addresses, stopProxies, err := published.ServeHosts(t.Addresses)
+	if err != nil {
+		return err
+	}
+	defer stopProxies()
+
 	var report lockedBuffer
 	var monitor sync.WaitGroup
 	monitoring, stopMonitor := context.WithCancel(context.WithoutCancel(ctx))
@@ -97,7 +103,7 @@ func (c *Command) Run(ctx context.Context, t Target) error {
 		execute = c.Delegate
 	}
 	c.ui.Step("run", "%s", terminal.Sanitize(strings.Join(c.args, " ")))
-	code, err := execute(append(published.FormatVariables(t.Addresses), "KUBECONFIG="+kubeconfig, "WRIT_KUBECONFIG="+kubeconfig))
+	code, err := execute(append(published.FormatVariables(addresses), "KUBECONFIG="+kubeconfig, "WRIT_KUBECONFIG="+kubeconfig))
 	if code != 0 {
 		time.Sleep(reportDelay)
 	}

@@ -55,8 +55,9 @@ type AgentOptions struct {
 	waiting  func(error)
 	// historyDir is that of nodeagent.Options.
 	historyDir string
-	// ports is nil unless the ports are kept between runs.
-	ports *published.PortMemory
+	// ports and yieldsPorts are those of nodeagent.Options. Only writ up sets them.
+	ports       *published.PortMemory
+	yieldsPorts bool
 }
 
 // Options are the flags of writ up.

@@ -47,6 +47,47 @@ func openRunDir(project string) (*runDir, error) {
 		}
 		return nil, fmt.Errorf("lock the project: %w", err)
 	}
+	return createRunDir(path, lock, project)
+}
+
+// openCommandRunDir is openRunDir for a run with a command. It takes the first numbered directory
+// that no other run holds, in a place where other commands do not look for clusters.
+func openCommandRunDir(project string) (*runDir, error) {
+	base, err := host.StateDir()
+	if err != nil {
+		return nil, err
+	}
+	base = filepath.Join(base, "runs")
+	if err := os.MkdirAll(base, 0o700); err != nil {
+		return nil, fmt.Errorf("create the state directory: %w", err)
+	}
+
+	for number := 1; ; number++ {
+		path := filepath.Join(base, strconv.Itoa(number))
+		lock, err := os.OpenFile(path+host.LockSuffix, os.O_CREATE|os.O_RDWR, 0o600)
+		if err != nil {
+			return nil, fmt.Errorf("lock the run directory: %w", err)
+		}
+
+		err = unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+		if err == nil && !isRemoved(lock) {
+			return createRunDir(path, lock, project)
+		}
+		lock.Close()
+		if err != nil && !errors.Is(err, unix.EWOULDBLOCK) {
+			return nil, fmt.Errorf("lock the run directory: %w", err)
+		}
+	}
+}
+
+// isRemoved reports whether the previous holder of a lock has removed its file.
+func isRemoved(lock *os.File) bool {
+	var stat unix.Stat_t
+	return unix.Fstat(int(lock.Fd()), &stat) == nil && stat.Nlink == 0
+}
+
+// createRunDir replaces whatever is at path, whose lock is held, with an empty run directory.
+func createRunDir(path string, lock *os.File, project string) (*runDir, error) {
 	if err := removeRunDir(path); err != nil {
 		return nil, fmt.Errorf("clear the run directory: %w; remove %s as root", err, path)
 	}

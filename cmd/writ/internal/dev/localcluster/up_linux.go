@@ -22,6 +22,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/devloop"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/hello"
+	"github.com/writ-dev/writ/cmd/writ/internal/dev/published"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/subset"
 	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
@@ -86,7 +87,13 @@ func runProject(ctx context.Context, ui *terminal.Printer, config project.Config
 	if err != nil {
 		return err
 	}
-	run, err := openRunDir(p.Dir)
+
+	var run *runDir
+	if o.Command == nil {
+		run, err = openRunDir(p.Dir)
+	} else {
+		run, err = openCommandRunDir(p.Dir)
+	}
 	if err != nil {
 		return err
 	}
@@ -109,8 +116,11 @@ func runProject(ctx context.Context, ui *terminal.Printer, config project.Config
 	if err := o.prepareData(ui, p, e.Spec.Name); err != nil {
 		return err
 	}
-	if o.Command == nil || o.Data != "" { // a temporary run leaves nothing behind
+	if o.Command == nil {
 		o.ports = devloop.OpenPorts(ui, p.Dir, "ports.json")
+	} else { // a command gets its URLs, and may run beside another writ up
+		o.ports = published.NewPortMemory(func(message string) { ui.Step("warning", "%s", message) })
+		o.yieldsPorts = true
 	}
 	w.options = o
 

@@ -3,6 +3,8 @@ package localcluster
 import (
 	"context"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
@@ -10,6 +12,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/devloop"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/published"
 	"github.com/writ-dev/writ/cmd/writ/internal/ui"
+	"github.com/writ-dev/writ/nodeagent"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/project"
 )
@@ -58,7 +61,14 @@ func (w *watcher) reportReadiness(ctx context.Context, change *deploy.Change, b 
 
 // printAddresses prints the addresses that are new, and returns all.
 func (w *watcher) printAddresses(ctx context.Context, b *render.Bundle) ([]published.Address, error) {
-	addresses, err := published.List(ctx, w.client, b.Documents)
+	var locate published.NodePortLocator
+	if o := w.options; o.yieldsPorts {
+		locate = func(p corev1.ServicePort) int32 {
+			return o.ports.Recall(nodeagent.NameNodePort(p.NodePort, p.Protocol))
+		}
+	}
+
+	addresses, err := published.List(ctx, w.client, b.Documents, locate)
 	w.page.SetAddresses(addresses)
 	for _, a := range addresses {
 		w.UI.StepOnce("open", a.String())

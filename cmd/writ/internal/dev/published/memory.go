@@ -39,6 +39,11 @@ func OpenPortMemory(path string, warn func(message string)) *PortMemory {
 	return m
 }
 
+// NewPortMemory returns a PortMemory for one run, which has no file.
+func NewPortMemory(warn func(message string)) *PortMemory {
+	return &PortMemory{warn: warn, ports: map[string]uint16{}}
+}
+
 // Recall returns the port that something had last, or 0.
 func (m *PortMemory) Recall(name string) int32 {
 	if m == nil {
@@ -73,6 +78,10 @@ func (m *PortMemory) Remember(name string, port int32) {
 }
 
 func (m *PortMemory) save() error {
+	if m.path == "" {
+		return nil
+	}
+
 	text, err := json.Marshal(m.ports)
 	if err != nil {
 		return err

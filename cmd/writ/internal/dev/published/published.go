@@ -25,6 +25,8 @@ const addressTimeout = 10 * time.Second
 type Address struct {
 	// URL has no scheme if the protocol is unknown. It is empty if the object has no address.
 	URL string
+	// IP is where the URL's host must lead, if that is the host of an Ingress.
+	IP string
 	// Note says what the URL leads to, or why there is none.
 	Note string
 	// Name is the name of the Ingress or Service.
@@ -41,8 +43,11 @@ func (a Address) String() string {
 	return fmt.Sprintf("%s  (%s)", a.URL, a.Note)
 }
 
-// List returns the published addresses of some documents.
-func List(ctx context.Context, c api.Client, documents []render.Document) ([]Address, error) {
+// NodePortLocator returns the port at which a node port is really open, or 0.
+type NodePortLocator func(corev1.ServicePort) int32
+
+// List returns the published addresses of some documents. locate is nil unless node ports may move.
+func List(ctx context.Context, c api.Client, documents []render.Document, locate NodePortLocator) ([]Address, error) {
 	var all []Address
 	deadline := time.Now().Add(addressTimeout)
 	for _, d := range documents {
@@ -50,10 +55,10 @@ func List(ctx context.Context, c api.Client, documents []render.Document) ([]Add
 		if !api.Service.Is(o) && !api.Ingress.Is(o) {
 			continue
 		}
-		addresses, pending, err := describeLive(ctx, c, o.Key())
+		addresses, pending, err := describeLive(ctx, c, o.Key(), locate)
 		for err == nil && pending && time.Now().Before(deadline) {
 			time.Sleep(20 * time.Millisecond)
-			addresses, pending, err = describeLive(ctx, c, o.Key())
+			addresses, pending, err = describeLive(ctx, c, o.Key(), locate)
 		}
 		if err != nil {
 			return nil, err
@@ -66,7 +71,7 @@ func List(ctx context.Context, c api.Client, documents []render.Document) ([]Add
 	return all, nil
 }
 
-func describeLive(ctx context.Context, c api.Client, key object.Key) (addresses []Address, pending bool, err error) {
+func describeLive(ctx context.Context, c api.Client, key object.Key, locate NodePortLocator) (addresses []Address, pending bool, err error) {
 	live, err := c.Get(ctx, key)
 	if err != nil {
 		return nil, false, err
@@ -82,23 +87,30 @@ func describeLive(ctx context.Context, c api.Client, key object.Key) (addresses 
 	if err != nil {
 		return nil, false, err
 	}
-	return describeService(s), s.Spec.Type == corev1.ServiceTypeLoadBalancer && len(s.Status.LoadBalancer.Ingress) == 0, nil
+	addresses, pending = describeService(s, locate)
+	return addresses, pending, nil
 }
 
-func describeService(s *corev1.Service) []Address {
-	var addresses []Address
+func describeService(s *corev1.Service, locate NodePortLocator) (addresses []Address, pending bool) {
+	pending = s.Spec.Type == corev1.ServiceTypeLoadBalancer && len(s.Status.LoadBalancer.Ingress) == 0
 	for i, p := range s.Spec.Ports {
 		host, port, note := "127.0.0.1", p.NodePort, s.Name
 		if lb := s.Status.LoadBalancer.Ingress; len(lb) > 0 && i < len(lb[0].Ports) {
 			if host, port = lb[0].IP, lb[0].Ports[i].Port; port != p.Port {
 				note += fmt.Sprintf("; port %d is privileged or in use", p.Port)
 			}
+		} else if locate != nil && p.NodePort != 0 {
+			port = locate(p)
+			pending = pending || port == 0
+			if port != p.NodePort {
+				note += fmt.Sprintf("; port %d is in use", p.NodePort)
+			}
 		}
 		if port != 0 {
 			addresses = append(addresses, Address{URL: fmt.Sprintf("%s%s:%d", GuessScheme(p), host, port), Note: note, Name: s.Name, Service: api.Service.Key(s.Namespace, s.Name)})
 		}
 	}
-	return addresses
+	return addresses, pending
 }
 
 // GuessScheme returns the likely URL prefix of a port, such as "http://", or "" if
@@ -143,6 +155,9 @@ func describeIngress(in *networkingv1.Ingress) []Address {
 				for _, p := range paths {
 					a := Address{Note: note, Name: in.Name}
 					a.URL = fmt.Sprintf("%s://%s:%d%s", scheme, cmp.Or(rule.Host, address.IP), port.Port, cmp.Or(p.Path, "/"))
+					if rule.Host != "" {
+						a.IP = address.IP
+					}
 					if p.Backend.Service != nil {
 						a.Service = api.Service.Key(in.Namespace, p.Backend.Service.Name)
 					}
