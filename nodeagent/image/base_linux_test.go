@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
@@ -88,19 +89,25 @@ func TestSharedLayersAreNotUnpackedAgain(t *testing.T) {
 // A pulled image shares no files, so it shows what the layers must result in.
 func TestSharedFilesStayUnchanged(t *testing.T) {
 	for name, changes := range map[string][]tar.Header{
-		"a new file":                 {file("new", "x")},
-		"a replaced file":            {file("in/name", "two")},
-		"whiteouts":                  {file("etc/.wh.gone", ""), file("marked/.wh..wh..opq", "")},
-		"a directory's mode":         {dir("etc/", 0o700)},
-		"a link in the layer":        {file("new", "x"), link(tar.TypeLink, "also", "new")},
-		"a link with another mode":   {{Name: "also", Typeflag: tar.TypeLink, Linkname: "etc/name", Mode: 0o600}},
-		"a link through a lower one": {file("own/name", "x"), link(tar.TypeSymlink, "own", "etc"), {Name: "also", Typeflag: tar.TypeLink, Linkname: "own/name", Mode: 0o600}},
+		"a new file":                      {file("new", "x")},
+		"a replaced file":                 {file("in/name", "two")},
+		"whiteouts":                       {file("etc/.wh.gone", ""), file("marked/.wh..wh..opq", "")},
+		"a directory's mode":              {dir("etc/", 0o700)},
+		"a directory that becomes a link": {dir("own/", 0o755), link(tar.TypeSymlink, "own", "etc/name")},
+		"a link in the layer":             {file("new", "x"), link(tar.TypeLink, "also", "new")},
+		"a link with another mode":        {{Name: "also", Typeflag: tar.TypeLink, Linkname: "etc/name", Mode: 0o600}},
+		"a link through a lower one":      {file("own/name", "x"), link(tar.TypeSymlink, "own", "etc"), {Name: "also", Typeflag: tar.TypeLink, Linkname: "own/name", Mode: 0o600}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := open(t)
 			system := makeSystemLayer(t)
 			putLayers(t, s, "first", system, archive(t, file("app", "one")))
 			before := describeTree(t, s, "first")
+
+			// A change of its time must show, although all entries have the same one.
+			shared := filepath.Join(must(s.Unpack(t.Context(), "first")).Layers[0], "etc", "name")
+			later := time.Unix(1000, 1)
+			check(t, os.Chtimes(shared, later, later))
 
 			putLayers(t, s, "second", system, archive(t, changes...))
 			reference := open(t)
@@ -110,6 +117,9 @@ func TestSharedFilesStayUnchanged(t *testing.T) {
 			}
 			if diff := cmp.Diff(before, describeTree(t, s, "first")); diff != "" {
 				t.Errorf("the first image has changed (-want +got):\n%s", diff)
+			}
+			if got := must(os.Stat(shared)).ModTime(); !got.Equal(later) {
+				t.Errorf("the time of the first image's file has become %s", got)
 			}
 		})
 	}

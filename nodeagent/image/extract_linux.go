@@ -124,7 +124,11 @@ func (a *layerApplier) keepsXattr(name string) bool {
 
 // applyWhiteout replaces containerd's default, which depends on the order of
 // entries: a whiteout must never hide files of its own layer.
-func (a *layerApplier) applyWhiteout(_ *tar.Header, path string) (write bool, err error) {
+func (a *layerApplier) applyWhiteout(h *tar.Header, path string) (write bool, err error) {
+	if a.isShared && a.mayRedirectDir(h, path) {
+		return false, errCannotShare
+	}
+
 	dir, base := filepath.Dir(path), filepath.Base(path)
 	hidden, isWhiteout := strings.CutPrefix(base, whiteoutPrefix)
 	for p := path; !a.written[p]; p = filepath.Dir(p) {
@@ -137,6 +141,15 @@ func (a *layerApplier) applyWhiteout(_ *tar.Header, path string) (write bool, er
 		return false, a.removeLower(filepath.Join(dir, hidden))
 	}
 	return true, nil
+}
+
+// mayRedirectDir reports whether an entry could make the name of one of this layer's directories
+// lead to a lower file. Containerd sets their times last, by name, and follows links.
+func (a *layerApplier) mayRedirectDir(h *tar.Header, path string) bool {
+	if h.Typeflag == tar.TypeDir {
+		return path != filepath.Join(a.root, h.Name)
+	}
+	return a.written[path]
 }
 
 // removeLower deletes what lower layers put at or below path.
