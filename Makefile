@@ -134,6 +134,10 @@ $(BIN)/docker: .ci/docker.sh
 builders: $(BIN)/docker $(BIN)/shop/docker-registry ## Build with Docker, rootless Podman and Buildah, and follow the tutorial as an ordinary user (needs root, Debian, cgroup v1, Podman, Buildah, uidmap, runc and BusyBox).
 	$(call runSuites,builders) -count=1 -timeout 20m -parallel 3
 
+.PHONY: bench-edit
+bench-edit: $(BIN)/docker $(BIN)/shop/docker-registry ## Measure a save under writ up --watch beside Podman and Docker (needs what builders does).
+	$(GO) test -timeout 20m -run '^$$' -bench '^BenchmarkEditWith' -benchtime 1x $(SYSTEMTEST)
+
 CLASSES := $(BIN)/classes
 WEED    := $(CLASSES)/bin/weed
 

@@ -111,7 +111,7 @@ func findApplicationParts(t *testing.T) string {
 }
 
 // pushStandIns publishes the archives uncompressed, which saves most of the time.
-func pushStandIns(t *testing.T, parts string, images []standIn) {
+func pushStandIns(t testing.TB, parts string, images []standIn) {
 	for _, image := range images {
 		archive, err := os.ReadFile(filepath.Join(parts, image.archive))
 		must(t, err)

@@ -13,6 +13,11 @@ import (
 	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
+const (
+	dockerPrograms = "/run/docker-programs"
+	dockerGroup    = 4242
+)
+
 // dockerSettings takes a directory, and whether images are stored in containerd. The engine
 // leaves the network alone, and the group 4242 may use its socket.
 const dockerSettings = `{
@@ -39,29 +44,15 @@ func TestDockerEngine(t *testing.T) {
 	startOutside(t)
 	startRegistry(t, parts)
 
-	// The checkout may be closed to other users. /run belongs to this test.
-	const programs = "/run/docker-programs"
-	must(t, os.Mkdir(programs, 0o755))
-	bindMount(t, installed, programs)
-	path := fmt.Sprintf("%s:%[2]s/bin:%[2]s/sbin:%s", harness.BinDir, programs, os.Getenv("PATH"))
-
-	// A user's pods may mount proc and sysfs only while a mount without covered parts exists.
-	for _, kind := range []string{"proc", "sysfs"} {
-		target := filepath.Join("/run", kind)
-		must(t, os.Mkdir(target, 0o755))
-		must(t, unix.Mount(kind, target, kind, 0, ""))
-	}
+	path := prepareDocker(t, installed)
 
 	for _, store := range []string{"classic", "containerd"} {
 		t.Run(store, func(t *testing.T) {
-			dir := filepath.Join("/var/lib", "docker-"+store)
-			harness.WriteFile(t, filepath.Join(dir, "daemon.json"), fmt.Sprintf(dockerSettings, dir, store == "containerd"))
-			harness.Serve(t, dir, "env", "PATH="+path, "dockerd", "--config-file=daemon.json")
-
+			socket, _ := startDocker(t, path, store)
 			params := harness.ConfigureScripts(t, "", map[string]string{
 				"PATH":                  path,
-				"DOCKER_HOST":           "unix://" + dir + "/socket",
-				"DOCKER_PROGRAMS":       programs,
+				"DOCKER_HOST":           socket,
+				"DOCKER_PROGRAMS":       dockerPrograms,
 				"STORE":                 store,
 				"REGISTRY":              mirror,
 				"WRIT_REGISTRY_MIRRORS": "*=" + mirror,
@@ -71,4 +62,28 @@ func TestDockerEngine(t *testing.T) {
 			testscript.Run(t, params)
 		})
 	}
+}
+
+// prepareDocker makes Docker's programs usable in the test's confinement, and returns a $PATH with them.
+func prepareDocker(t testing.TB, installed string) (path string) {
+	// The checkout may be closed to other users. /run belongs to this test.
+	must(t, os.Mkdir(dockerPrograms, 0o755))
+	bindMount(t, installed, dockerPrograms)
+	path = fmt.Sprintf("%s:%[2]s/bin:%[2]s/sbin:%s", harness.BinDir, dockerPrograms, os.Getenv("PATH"))
+
+	// A user's pods may mount proc and sysfs only while a mount without covered parts exists.
+	for _, kind := range []string{"proc", "sysfs"} {
+		target := filepath.Join("/run", kind)
+		must(t, os.Mkdir(target, 0o755))
+		must(t, unix.Mount(kind, target, kind, 0, ""))
+	}
+	return path
+}
+
+// startDocker starts an engine with the classic or the containerd store.
+func startDocker(t testing.TB, path, store string, flags ...string) (socket string, pid int) {
+	dir := filepath.Join("/var/lib", "docker-"+store)
+	harness.WriteFile(t, filepath.Join(dir, "daemon.json"), fmt.Sprintf(dockerSettings, dir, store == "containerd"))
+	pid, _ = harness.StartProgram(t, dir, "env", append([]string{"PATH=" + path, "dockerd", "--config-file=daemon.json"}, flags...)...)
+	return "unix://" + dir + "/socket", pid
 }

@@ -28,7 +28,7 @@ const cgroupRoot = "/sys/fs/cgroup"
 // PID, UTS, IPC and cgroup namespaces. In that second run it returns a scratch
 // directory and true. The kernel ends every process, mount and network rule with
 // the second run; the first then removes the cgroups and the directory.
-func enterConfinement(t *testing.T) (dir string, inside bool) {
+func enterConfinement(t testing.TB) (dir string, inside bool) {
 	const marker = "WRIT_TEST_CONFINED"
 	if dir := os.Getenv(marker); dir != "" {
 		if os.Getppid() != 1 {
@@ -43,8 +43,11 @@ func enterConfinement(t *testing.T) (dir string, inside bool) {
 	dir = harness.CreateReadableDir(t)
 	cgroups := createCgroups(t, filepath.Base(dir))
 	var timeout time.Duration
-	if deadline, ok := t.Deadline(); ok {
-		timeout = time.Until(deadline) * 9 / 10 // the rest is for cleaning up
+	test, isTest := t.(*testing.T)
+	if isTest {
+		if deadline, ok := test.Deadline(); ok {
+			timeout = time.Until(deadline) * 9 / 10 // the rest is for cleaning up
+		}
 	}
 	self, err := os.Executable()
 	must(t, err)
@@ -65,6 +68,11 @@ func enterConfinement(t *testing.T) (dir string, inside bool) {
 		Pdeathsig:    syscall.SIGKILL,
 	}
 	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
+	if !isTest {
+		cmd.Args = append(cmd.Args, "-test.bench=^"+t.Name()+"$", "-test.benchtime=1x")
+		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+		defer t.SkipNow() // the second run prints the results
+	}
 	moved, err := cmd.StdinPipe()
 	must(t, err)
 	runtime.LockOSThread() // Pdeathsig is sent when the starting thread ends
@@ -88,7 +96,7 @@ type cgroupMembership struct {
 	path        string
 }
 
-func listCgroups(t *testing.T) []cgroupMembership {
+func listCgroups(t testing.TB) []cgroupMembership {
 	text, err := os.ReadFile("/proc/self/cgroup")
 	must(t, err)
 	var all []cgroupMembership
@@ -105,7 +113,7 @@ func listCgroups(t *testing.T) []cgroupMembership {
 
 // createCgroups adds a child to each of this process's cgroups until the test ends,
 // and returns their directories.
-func createCgroups(t *testing.T, name string) []string {
+func createCgroups(t testing.TB, name string) []string {
 	var dirs []string
 	for _, parent := range listCgroups(t) {
 		dir := filepath.Join(parent.mountPoint, parent.path, name)
@@ -125,7 +133,7 @@ func createCgroups(t *testing.T, name string) []string {
 }
 
 // removeCgroup removes a cgroup and its descendants, whose processes may still be exiting.
-func removeCgroup(t *testing.T, root string) {
+func removeCgroup(t testing.TB, root string) {
 	var dirs []string
 	must(t, filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.IsDir() {
@@ -155,7 +163,7 @@ var kubeletSysctls = map[string]string{
 
 // isolateFileSystem replaces what a node writes to, in the test's mount namespace.
 // Of the kernel's settings, only those of the test's network and cgroups stay writable.
-func isolateFileSystem(t *testing.T, dir string) {
+func isolateFileSystem(t testing.TB, dir string) {
 	mount := func(source, target, kind string, flags uintptr, options string) {
 		if err := unix.Mount(source, target, kind, flags, options); err != nil {
 			t.Fatalf("mount %s: %v", target, err)

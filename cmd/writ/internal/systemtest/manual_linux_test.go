@@ -80,7 +80,7 @@ func TestMatchOutput(t *testing.T) {
 	}
 }
 
-func readPage(t *testing.T, name string) string {
+func readPage(t testing.TB, name string) string {
 	text, err := os.ReadFile(harness.FindSource("docs/" + name + ".md"))
 	must(t, err)
 	return string(text)
@@ -135,7 +135,7 @@ func testManual(t *testing.T, kubeconfig string) {
 
 // reader follows a page in a shell whose directory and variables last between commands.
 type reader struct {
-	t    *testing.T
+	t    testing.TB
 	home string
 	// user runs the commands, if it is not nil.
 	user *syscall.Credential
@@ -145,7 +145,7 @@ type reader struct {
 	readOutput func() (string, error)
 }
 
-func newReader(t *testing.T) *reader {
+func newReader(t testing.TB) *reader {
 	r := &reader{t: t, home: harness.CreateReadableDir(t)}
 	must(t, os.WriteFile(filepath.Join(r.home, "state"), nil, 0o644))
 	r.runCommand("git config --global user.name test && git config --global user.email test@example.com", "", "")

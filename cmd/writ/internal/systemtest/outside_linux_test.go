@@ -43,7 +43,7 @@ var outsideHosts = map[string]string{
 // startOutside plays the hosts of 192.0.2.0/24 and 192.168.7.0/24. On port 8000 each answers HTTP
 // with its address; /queries lists the names that the DNS server was asked for, and /feed.xml is a feed.
 // Some also answer on port 80, or echo UDP on port 8000.
-func startOutside(t *testing.T) {
+func startOutside(t testing.TB) {
 	lo, err := netlink.LinkByName("lo")
 	must(t, err)
 	must(t, netlink.LinkSetUp(lo))

@@ -51,7 +51,7 @@ func TestRootlessBuilders(t *testing.T) {
 }
 
 // grantSubordinateIDs gives nobody a range of IDs, in the test's own mount namespace.
-func grantSubordinateIDs(t *testing.T) {
+func grantSubordinateIDs(t testing.TB) {
 	ranges := filepath.Join(harness.CreateReadableDir(t), "ranges")
 	harness.WriteFile(t, ranges, "nobody:300000:65536\n")
 	bindMount(t, ranges, "/etc/subuid")
@@ -60,7 +60,7 @@ func grantSubordinateIDs(t *testing.T) {
 
 // createPodmanRuntimeDir returns an XDG_RUNTIME_DIR for a user. The test's clean-up ends the
 // process with which Podman keeps its user namespace between commands.
-func createPodmanRuntimeDir(t *testing.T, uid int) string {
+func createPodmanRuntimeDir(t testing.TB, uid int) string {
 	dir := harness.CreateReadableDir(t)
 	must(t, os.Chown(dir, uid, uid))
 	must(t, os.Chmod(dir, 0o700))

@@ -67,7 +67,7 @@ func TestShop(t *testing.T) {
 	}
 }
 
-func findShopParts(t *testing.T) string {
+func findShopParts(t testing.TB) string {
 	parts := testenv.RequireInstalled(t, "shop")
 	if os.Geteuid() != 0 {
 		t.Fatal("this test needs root")
@@ -76,7 +76,7 @@ func findShopParts(t *testing.T) string {
 }
 
 // startShopServices starts the external hosts and a registry with the shop's images.
-func startShopServices(t *testing.T, parts string) {
+func startShopServices(t testing.TB, parts string) {
 	startOutside(t)
 	startRegistry(t, parts)
 	pushStandIn(t, filepath.Join(parts, "nginx.tar"), "SIGQUIT", "nginx:1.28")
@@ -85,13 +85,13 @@ func startShopServices(t *testing.T, parts string) {
 }
 
 // bindMount mounts read-only until the test ends.
-func bindMount(t *testing.T, source, target string) {
+func bindMount(t testing.TB, source, target string) {
 	must(t, unix.Mount(source, target, "", unix.MS_BIND, ""))
 	t.Cleanup(func() { must(t, unix.Unmount(target, unix.MNT_DETACH)) })
 	must(t, unix.Mount("", target, "", unix.MS_BIND|unix.MS_REMOUNT|unix.MS_RDONLY, ""))
 }
 
-func startRegistry(t *testing.T, parts string) {
+func startRegistry(t testing.TB, parts string) {
 	dir := t.TempDir()
 	config := "version: 0.1\nlog: {level: error, accesslog: {disabled: true}}\nstorage: {filesystem: {rootdirectory: " + dir + "}}\nhttp: {addr: ':5000'}\n"
 	must(t, os.WriteFile(filepath.Join(dir, "config.yaml"), []byte(config), 0o644))
@@ -110,7 +110,7 @@ func startRegistry(t *testing.T, parts string) {
 }
 
 // pushStandIn publishes a file system from testdata/shop/images/build.sh.
-func pushStandIn(t *testing.T, archive, stopSignal string, tags ...string) {
+func pushStandIn(t testing.TB, archive, stopSignal string, tags ...string) {
 	image := buildImage(t, archive, v1.Config{
 		Entrypoint: []string{"/docker-entrypoint.sh"}, Env: []string{"PATH=/usr/sbin:/usr/bin"}, StopSignal: stopSignal,
 	})
@@ -120,13 +120,13 @@ func pushStandIn(t *testing.T, archive, stopSignal string, tags ...string) {
 }
 
 // buildImage returns an image whose only layer is a tar file.
-func buildImage(t *testing.T, archive string, config v1.Config) v1.Image {
+func buildImage(t testing.TB, archive string, config v1.Config) v1.Image {
 	layer, err := tarball.LayerFromFile(archive, tarball.WithCompressedCaching)
 	must(t, err)
 	return buildImageOfLayer(t, layer, config)
 }
 
-func buildImageOfLayer(t *testing.T, layer v1.Layer, config v1.Config) v1.Image {
+func buildImageOfLayer(t testing.TB, layer v1.Layer, config v1.Config) v1.Image {
 	image, err := mutate.ConfigFile(empty.Image, &v1.ConfigFile{OS: "linux", Architecture: runtime.GOARCH, RootFS: v1.RootFS{Type: "layers"}, Config: config})
 	must(t, err)
 	image, err = mutate.AppendLayers(image, layer)
@@ -135,10 +135,10 @@ func buildImageOfLayer(t *testing.T, layer v1.Layer, config v1.Config) v1.Image 
 }
 
 // pushImage publishes an image as one of Docker Hub's official ones.
-func pushImage(t *testing.T, tag string, image v1.Image) { pushIndex(t, "library/"+tag, image) }
+func pushImage(t testing.TB, tag string, image v1.Image) { pushIndex(t, "library/"+tag, image) }
 
 // pushIndex publishes an image behind an index, like a public one.
-func pushIndex(t *testing.T, tag string, image v1.Image) {
+func pushIndex(t testing.TB, tag string, image v1.Image) {
 	config, err := image.ConfigFile()
 	must(t, err)
 	ref, err := name.NewTag(mirror + "/" + tag)

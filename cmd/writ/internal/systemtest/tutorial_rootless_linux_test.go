@@ -38,7 +38,7 @@ func TestTutorialWithRootlessPodman(t *testing.T) {
 }
 
 // newRootlessReader serves the tutorial's images, and returns a reader who is an ordinary user with Podman.
-func newRootlessReader(t *testing.T, parts string) *reader {
+func newRootlessReader(t testing.TB, parts string) *reader {
 	startShopServices(t, parts)
 	pushStandIns(t, parts, tutorialImages)
 	grantSubordinateIDs(t)

@@ -97,7 +97,7 @@ func ReadGoEnv() (goroot, gomod, gocache string) {
 }
 
 // CreateReadableDir creates a working directory that other users can enter.
-func CreateReadableDir(t *testing.T) string {
+func CreateReadableDir(t testing.TB) string {
 	dir, err := os.MkdirTemp("", "writ-script-")
 	if err != nil {
 		t.Fatal(err)
@@ -125,7 +125,7 @@ var findRoot = sync.OnceValue(func() string {
 })
 
 // WriteFile writes a file of a test.
-func WriteFile(t *testing.T, name, text string) {
+func WriteFile(t testing.TB, name, text string) {
 	t.Helper()
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		t.Fatal(err)
