@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
@@ -31,7 +32,7 @@ func (c *Change) prepareCrashPrinter(ctx context.Context) {
 	c.crashes = newCrashPrinter(c.Cluster, c.shown.printAbove)
 	changed := map[object.Key]bool{}
 	for _, o := range c.Plan.Objects {
-		if isAlwaysListed(o.Key) && o.Action != apply.Delete && o.Action != apply.Orphan {
+		if mayHavePods(o.Key) && o.Action != apply.Delete && o.Action != apply.Orphan {
 			c.addCrashSource(o.Key)
 			changed[o.Key] = o.Action != apply.Unchanged
 		}
@@ -50,6 +51,11 @@ func (c *Change) prepareCrashPrinter(ctx context.Context) {
 			c.crashes.skipHistory(ctx, namespace, changed)
 		}
 	}
+}
+
+// mayHavePods reports whether an object is a workload, or may provision one.
+func mayHavePods(k object.Key) bool {
+	return isAlwaysListed(k) || k == api.ServiceInstanceKind.Key(k.Namespace, k.Name)
 }
 
 func (c *Change) addCrashSource(k object.Key) {

@@ -121,16 +121,20 @@ func ListOwners(ctx context.Context, c api.Client, pod *corev1.Pod) []object.Key
 	return keys
 }
 
-// AddProvisioned returns keys and the objects of the instances that their Dependencies have
-// provisioned, directly or not. After an error, the result has what could be read.
+// AddProvisioned returns keys and the objects of the instances that their Dependencies and
+// ServiceInstances have provisioned, directly or not. After an error, the result has what could
+// be read.
 func AddProvisioned(ctx context.Context, c api.Client, keys []object.Key) (_ []object.Key, failure error) {
 	keys = slices.Clone(keys)
 	for i := 0; i < len(keys); i++ {
-		if keys[i] != api.DependencyKind.Key(keys[i].Namespace, keys[i].Name) {
-			continue
+		var provisioned []api.ProvisionedObject
+		var err error
+		switch key := keys[i]; key {
+		case api.DependencyKind.Key(key.Namespace, key.Name):
+			provisioned, err = listProvisioned(ctx, c, key)
+		case api.ServiceInstanceKind.Key(key.Namespace, key.Name):
+			provisioned, err = listInstanceObjects(ctx, c, key)
 		}
-
-		provisioned, err := listProvisioned(ctx, c, keys[i])
 		if err != nil && !apierrors.IsNotFound(err) {
 			failure = err
 		}
@@ -141,6 +145,18 @@ func AddProvisioned(ctx context.Context, c api.Client, keys []object.Key) (_ []o
 		}
 	}
 	return keys, failure
+}
+
+func listInstanceObjects(ctx context.Context, c api.Client, key object.Key) ([]api.ProvisionedObject, error) {
+	o, err := c.Get(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	instance, err := api.Decode[api.ServiceInstance](o)
+	if err != nil {
+		return nil, err
+	}
+	return instance.Status.Provisioned, nil
 }
 
 func listProvisioned(ctx context.Context, c api.Client, dependency object.Key) ([]api.ProvisionedObject, error) {
