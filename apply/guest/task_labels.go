@@ -123,7 +123,7 @@ func (n neighbours) withholdTraffic(template *corev1.PodTemplateSpec) error {
 			continue
 		}
 		if s.Spec.PublishNotReadyAddresses {
-			return fmt.Errorf("Service %s would send traffic to the new pod, because it selects the pod's labels and publishes addresses that are not ready; use a running pod instead", s.Name)
+			return fmt.Errorf("the new pod would get traffic, because Service %s selects the pod's labels and publishes addresses that are not ready; use a running pod instead", s.Name)
 		}
 		isSelected = true
 	}

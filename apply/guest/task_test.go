@@ -67,7 +67,7 @@ func TestTaskKeepsAccessWithoutTraffic(t *testing.T) {
 	check(map[string]string{"app": "web", "mesh": "on"}, 1)
 
 	service.Spec.PublishNotReadyAddresses = true
-	if _, err := buildTaskTemplate(newTestTask(t), n); err == nil || !strings.Contains(err.Error(), "Service web would send traffic") {
+	if _, err := buildTaskTemplate(newTestTask(t), n); err == nil || !strings.Contains(err.Error(), "would get traffic, because Service web") {
 		t.Errorf("got %v, want a refusal", err)
 	}
 }

@@ -49,7 +49,7 @@ func (s *session) runLocally(ctx context.Context, named object.Object) error {
 
 	forwarder := forward.New(s.cluster.Direct, func(message string) { s.ui.Step("warning", "%s", message) })
 	defer forwarder.Close()
-	routes, err := s.forwardDependencies(ctx, forwarder, dependencies, container)
+	routes, err := s.forwardDependencies(ctx, forwarder, dependencies, container, settings.variables)
 	if err != nil {
 		return err
 	}

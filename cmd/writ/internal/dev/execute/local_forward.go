@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -45,18 +46,26 @@ func (s *session) listDependencies(ctx context.Context, workload object.Object) 
 
 // forwardDependencies forwards a port of loopback to each declared port of a Service. This
 // machine reaches external hosts by itself.
-func (s *session) forwardDependencies(ctx context.Context, f *forward.Forwarder, dependencies []*api.Dependency, container *corev1.Container) (routes, error) {
+func (s *session) forwardDependencies(ctx context.Context, f *forward.Forwarder, dependencies []*api.Dependency, container *corev1.Container, variables map[string]string) (routes, error) {
 	var ports []forward.Port
+	var withoutPort []string
 	for _, d := range dependencies {
 		if d.Spec.Target.External != nil {
 			continue
 		}
 
-		declared, reasons := s.listServicePorts(ctx, d)
+		declared, reasons := s.listServicePorts(ctx, d, variables)
+		if len(declared)+len(reasons) == 0 {
+			withoutPort = append(withoutPort, d.TargetService().Name)
+		}
 		for _, reason := range reasons {
 			s.ui.Step("warning", "Dependency %s is not forwarded: %s", d.Name, reason)
 		}
 		ports = append(ports, declared...)
+	}
+
+	if len(withoutPort) > 0 {
+		s.ui.Step("note", "no port of %s is forwarded, because neither its app's ports nor a variable names one", strings.Join(withoutPort, ", "))
 	}
 
 	release := reservePorts(container)
@@ -75,7 +84,8 @@ func (s *session) forwardDependencies(ctx context.Context, f *forward.Forwarder,
 }
 
 // listServicePorts returns the ports that a Dependency declares, and why any cannot be forwarded.
-func (s *session) listServicePorts(ctx context.Context, d *api.Dependency) (ports []forward.Port, reasons []string) {
+// For a Dependency on every port, these are the ports that the Service lists or the variables name.
+func (s *session) listServicePorts(ctx context.Context, d *api.Dependency, variables map[string]string) (ports []forward.Port, reasons []string) {
 	target := d.TargetService()
 	if target == nil {
 		return nil, []string{"it is not known which instance it uses"}
@@ -87,9 +97,13 @@ func (s *session) listServicePorts(ctx context.Context, d *api.Dependency) (port
 	}
 
 	declared := access.SelectPorts(service, target.Ports)
-	if len(declared) == 0 {
-		return nil, []string{"Service " + service.Name + " lists no such port"}
+	if access.WantsAnyPort(target.Ports) {
+		probe := routes{namespace: s.Namespace, list: []route{{namespace: service.Namespace, service: service.Name}}}
+		for _, port := range probe.listNamedPorts(variables) {
+			declared = append(declared, corev1.ServicePort{Port: port})
+		}
 	}
+
 	for _, port := range declared {
 		if reason := forward.ExplainUnforwardable(service, port); reason != "" {
 			reasons = append(reasons, reason)

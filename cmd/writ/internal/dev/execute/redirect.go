@@ -36,13 +36,8 @@ var portSetting = regexp.MustCompile(`(?i)\bport\s*[=:]\s*([0-9]+)`)
 func (r routes) redirect(values map[string]string) (unchanged []string) {
 	original := maps.Clone(values)
 	for _, name := range slices.Sorted(maps.Keys(original)) {
-		key := name
-		if strings.HasSuffix(original[name], clusterSuffix) {
-			key = "host" // whatever the name, this is a host
-		}
-
 		var beside []route
-		for _, h := range slices.Backward(envvar.FindHosts(key, original[name])) {
+		for _, h := range slices.Backward(findHosts(name, original[name])) {
 			candidates := r.findRoutes(h.Name)
 			switch {
 			case len(candidates) == 0:
@@ -63,6 +58,44 @@ func (r routes) redirect(values map[string]string) (unchanged []string) {
 		}
 	}
 	return slices.Compact(unchanged)
+}
+
+func findHosts(name, value string) []envvar.Host {
+	if strings.HasSuffix(value, clusterSuffix) {
+		name = "host" // whatever the name, this is a host
+	}
+	return envvar.FindHosts(name, value)
+}
+
+// listNamedPorts returns the ports that variables name beside the hosts of the routes.
+func (r routes) listNamedPorts(values map[string]string) (ports []int32) {
+	add := func(text string) {
+		if port, err := strconv.ParseUint(text, 10, 16); err == nil && port != 0 {
+			ports = append(ports, int32(port))
+		}
+	}
+
+	for name, value := range values {
+		for _, h := range findHosts(name, value) {
+			if len(r.findRoutes(h.Name)) == 0 {
+				continue
+			}
+			if h.Port != 0 {
+				add(strconv.Itoa(h.Port))
+				continue
+			}
+
+			for _, match := range portSetting.FindAllStringSubmatch(value, -1) {
+				add(match[1])
+			}
+			for _, variable := range listPortVariables(values, name) {
+				add(values[variable])
+			}
+		}
+	}
+
+	slices.Sort(ports)
+	return slices.Compact(ports)
 }
 
 // findRoutes returns the routes of the Service that a pod would resolve a host name to.
@@ -117,19 +150,27 @@ func redirectPortSettings(text string, candidates []route) string {
 	})
 }
 
-// redirectPortVariable changes the port that belongs to the variable host: DB_PORT for DB_HOST.
+// redirectPortVariable changes the port that belongs to the variable host.
 // Without such a variable, it succeeds only if no port of the Service has moved.
 func redirectPortVariable(values, original map[string]string, host string, candidates []route) bool {
-	stem := findStem(host)
 	isFound := false
-	for name, value := range original {
-		r, isForwarded := findByPort(candidates, value)
-		if isForwarded && strings.HasSuffix(strings.ToUpper(name), "PORT") && findStem(name) == stem {
+	for _, name := range listPortVariables(original, host) {
+		if r, isForwarded := findByPort(candidates, original[name]); isForwarded {
 			values[name] = strconv.Itoa(r.local)
 			isFound = true
 		}
 	}
 	return isFound || !slices.ContainsFunc(candidates, func(r route) bool { return r.local != r.port })
+}
+
+// listPortVariables returns the variables that may hold the port for a host: DB_PORT for DB_HOST.
+func listPortVariables(values map[string]string, host string) (names []string) {
+	for name := range values {
+		if strings.HasSuffix(strings.ToUpper(name), "PORT") && findStem(name) == findStem(host) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // findStem returns the name of a variable without the word that says host or port.

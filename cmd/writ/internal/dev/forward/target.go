@@ -57,7 +57,9 @@ func findServicePort(service *corev1.Service, number int32) (corev1.ServicePort,
 			return port, true
 		}
 	}
-	return corev1.ServicePort{}, false
+
+	// The clients of a headless Service connect to any port of its pods.
+	return corev1.ServicePort{Port: number}, service.Spec.ClusterIP == corev1.ClusterIPNone
 }
 
 func selectTargets(pods []object.Object, servicePort corev1.ServicePort) ([]target, error) {
