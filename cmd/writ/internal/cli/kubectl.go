@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// kubectlCommands has the equivalent of each kubectl command that Writ lacks. An
+// kubectlCommands has the equivalent of each kubectl or Compose command that Writ lacks. An
 // empty one means that kubectl itself is the tool for it.
 var kubectlCommands = map[string]string{
 	"describe":  "use 'writ get KIND NAME -o yaml', or 'kubectl describe'",
@@ -22,6 +22,9 @@ var kubectlCommands = map[string]string{
 	"wait":      "'writ apply' waits for readiness; for other conditions, use 'kubectl wait'",
 	"create":    editSource, "edit": editSource, "patch": editSource, "replace": editSource, "set": editSource,
 	"scale": editSource, "autoscale": editSource, "expose": editSource, "label": editSource, "annotate": editSource,
+	"restart":      "a change of a workload's source, files or variables restarts it; otherwise use 'writ exec WORKLOAD -- kill 1', or start 'writ up' again",
+	"down":         "stop 'writ up' with Ctrl-C; 'writ up --delete-data' deletes its data",
+	"ps":           "use 'writ get pods'",
 	"cluster-info": "use 'writ status'",
 	"attach":       "", "cp": "", "port-forward": "", "proxy": "", "auth": "", "taint": "", "api-resources": "", "api-versions": "",
 }

@@ -61,6 +61,7 @@ var kubernetesCommands = []commandCase{
 	{"logs deployment/web -n commands", false, `web started`},
 	{"logs deployment/tool -n commands --since 1h --with-dependencies", false, `web started`},
 	{"logs release/commands -n commands", true, `name a pod, a workload or a Service`},
+	{"exec web -n commands -- echo inside", false, `inside`},
 	{"recommend", true, `Prometheus`},
 	{"schema --from-cluster", true, `the cluster has no CRDs`},
 	{"run absent -n commands", true, `(?i)workflow.*absent`},

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -75,8 +76,8 @@ func (e *evidence) narrow(d *api.Dependency) ([]string, error) {
 		return nil, errors.New("the cluster does not have it in this form; apply the project")
 	case d.Spec.HasVariables():
 		return nil, errors.New("it sets variables")
-	case !e.hasReadyPod(d):
-		return nil, errors.New("the workload has no running pod that is ready")
+	case !e.hasWorked(d, usage.Since):
+		return nil, errors.New("the workload has no running pod that is ready, nor a run that succeeded while traffic was counted")
 	case usage.State != "used" && usage.State != "unused":
 		return nil, errors.New("its traffic is unknown")
 	case usage.State == "unused" && d.Spec.Start == "ready":
@@ -95,10 +96,16 @@ func (e *evidence) narrow(d *api.Dependency) ([]string, error) {
 	return narrowHosts(d.Spec.Target.External, counts, usage.Connections)
 }
 
-func (e *evidence) hasReadyPod(d *api.Dependency) bool {
+// hasWorked reports whether a consumer has a ready pod, or a pod that has done all its work since a time.
+func (e *evidence) hasWorked(d *api.Dependency, since time.Time) bool {
 	return slices.ContainsFunc(access.ListPods(e.state, d.Namespace, d.Spec.Consumer), func(o object.Object) bool {
 		pod, err := api.Decode[corev1.Pod](o)
-		return err == nil && podstate.IsReady(pod)
+		if err != nil {
+			return false
+		}
+
+		wasCounted := !pod.CreationTimestamp.Time.Before(since.Truncate(time.Second))
+		return podstate.IsReady(pod) || (pod.Status.Phase == corev1.PodSucceeded && wasCounted)
 	})
 }
 

@@ -38,7 +38,13 @@ func (a Attempt) describeFix() string {
 	if err != nil {
 		return fmt.Sprintf("it cannot be declared: %v", err)
 	}
-	return Suggestion{Attempt: a, target: t, name: t.proposeName()}.describeDeclaration()
+
+	fix := Suggestion{Attempt: a, target: t, name: t.proposeName()}.describeDeclaration()
+	isPublicLookup := t.port == 0 && strings.Contains(t.host, ".") && !t.isNonPublic
+	if isPublicLookup && (a.detectLanguage() == CUE || a.detectLanguage() == Jsonnet) {
+		fix += "  // or *:PORT for any public host"
+	}
+	return fix
 }
 
 // describeDeclaration says in one line what to add, and where.
