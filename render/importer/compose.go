@@ -42,6 +42,13 @@ func (im *importer) findComposeFiles(ctx context.Context) (files []string, _ err
 	return files, nil
 }
 
+// sharePublicHosts is the part of a project file that lets copies have the dependency "*:*".
+const sharePublicHosts = `copies:
+  # A copy may reach any public host on any port, like the apps ("*:*"). That includes a
+  # hosted database. Remove this after narrowing. Without \, it would share every host.
+  share: [host/\*]
+`
+
 // convertCompose returns a project that passes the checks of writ check.
 func (im *importer) convertCompose(ctx context.Context, names []string) (map[string][]byte, error) {
 	r, err := compose.Convert(ctx, compose.Options{Files: names, Dir: im.Dir, Profiles: im.Profiles, EnvFiles: im.EnvFiles, Variables: im.Variables})
@@ -53,6 +60,9 @@ func (im *importer) convertCompose(ctx context.Context, names []string) (map[str
 		return nil, err
 	}
 	maps.Copy(files, newModule())
+	if r.ReachesPublicHosts {
+		files[render.ProjectFile] = append(files[render.ProjectFile], sharePublicHosts...)
+	}
 	files[render.ProjectFile], err = appendImages(files[render.ProjectFile], r.Images)
 	if err != nil {
 		return nil, err

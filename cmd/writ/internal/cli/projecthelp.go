@@ -145,6 +145,7 @@ An entry of copies.share may contain *, and lets a copy use:
                           document is copied from the environment's namespace
   Service/NAMESPACE/NAME  a Service outside the documents, if its owner offers it
   host/NAME               an external host, on a port other than 80 and 443
+  host/\*                 only the dependency on any public host; host/* is every host
   KIND/NAME               a document with a cloud role, host access, an existing volume or
                           snapshot, fixed endpoints, or "instance: any"
 

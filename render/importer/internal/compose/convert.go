@@ -26,6 +26,8 @@ type Result struct {
 	Images map[string]Image
 	// Files are what the builds need in the project, by path.
 	Files map[string]File
+	// ReachesPublicHosts says that a service may reach any public host.
+	ReachesPublicHosts bool
 }
 
 type converter struct {

@@ -62,6 +62,7 @@ func (c *converter) convertDependencies(s *service) {
 	}
 
 	if c.reachesInternet(s) {
+		c.ReachesPublicHosts = true
 		c.addDependency(s, "internet", "*:*")
 		c.addDependency(s, "internet-udp", "*:*/UDP")
 	}

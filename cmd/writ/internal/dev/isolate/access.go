@@ -99,6 +99,10 @@ func (x *deriver) guardHost(it *item, path string, t *api.ExternalTarget) {
 		x.externalHosts = append(x.externalHosts, name)
 		return
 	}
+
+	if name == api.AnyPublicHost {
+		name = "any public host"
+	}
 	x.require(entry, it, path, "reach "+name+", like the environment")
 }
 

@@ -234,7 +234,9 @@ func (x *deriver) require(entry string, it *item, path, consequence string) bool
 		return true
 	}
 
-	hint := fmt.Sprintf("if all copies may have that, add %s to copies.share in %s; otherwise copy an environment without it", entry, render.ProjectFile)
+	// Entries are patterns, so host/* would also share every named host and private address.
+	literal := strings.ReplaceAll(entry, "*", `\*`)
+	hint := fmt.Sprintf("if all copies may have that, add %s to copies.share in %s; otherwise copy an environment without it", literal, render.ProjectFile)
 	x.reject(it, path, "the copy would "+consequence, hint)
 	return false
 }

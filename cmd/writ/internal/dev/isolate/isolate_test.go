@@ -111,6 +111,25 @@ func TestSharing(t *testing.T) {
 	}
 }
 
+func TestSharingPublicHostsSharesNoNamedHost(t *testing.T) {
+	anyHost := formatDependency(`external: {host: "*", allPorts: true}`)
+	settings := render.Copies{Share: []string{`host/\*`}}
+
+	_, err := deriveCopy(t, render.Copies{}, anyHost)
+	if problems := diag.From(err); len(problems) != 1 || !strings.Contains(problems[0].Hint, `add host/\* to`) {
+		t.Errorf("got %#v, want one error with the escaped entry", problems)
+	}
+	if _, err := deriveCopy(t, settings, anyHost); err != nil {
+		t.Errorf("with the entry: %v", err)
+	}
+
+	for _, target := range []string{"host: db.example.com", "cidr: 192.0.2.7/32"} {
+		if _, err := deriveCopy(t, settings, formatDependency("external: {"+target+", ports: [5432]}")); err == nil {
+			t.Errorf("the entry shares %s", target)
+		}
+	}
+}
+
 func TestDerive(t *testing.T) {
 	const service = "Service api spec: {selector: {app: api}}"
 	const ingress = "Ingress web spec: {tls: [{hosts: [shop.example], secretName: shop.example}], rules: [{host: shop.example}]}"
