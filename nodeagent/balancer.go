@@ -19,10 +19,19 @@ type balancer struct {
 	allowedBy map[netip.AddrPort]int
 }
 
+// findBalancedPort returns the port by which a balancer knows a Service or an endpoint.
+// All ports of a headless Service share one balancer for each protocol, with the port 0.
+func findBalancedPort(g *api.GrantSpec, port uint16) uint16 {
+	if g.Headless {
+		return 0
+	}
+	return port
+}
+
 // balance adds a port of a Grant, with its ready endpoints, to a balancer.
 func (b *builder) balance(to *balancer, g *api.GrantSpec, p api.GrantPort, ready []netip.AddrPort) {
 	for _, end := range ready {
-		to.ready[end] = true
+		to.ready[netip.AddrPortFrom(end.Addr(), findBalancedPort(g, end.Port()))] = true
 	}
 
 	// A workload's Grant for its own Service lists only its own pods.
@@ -34,7 +43,7 @@ func (b *builder) balance(to *balancer, g *api.GrantSpec, p api.GrantPort, ready
 	to.grants++
 	for _, e := range slices.Concat(p.Endpoints, p.NotReady) {
 		if end, ok := b.endpoint(p, e); ok {
-			to.allowedBy[end]++
+			to.allowedBy[netip.AddrPortFrom(end.Addr(), findBalancedPort(g, end.Port()))]++
 		}
 	}
 }

@@ -137,7 +137,7 @@ func (b *builder) add(g *api.GrantSpec) {
 		}
 		b.edges(g, p, proto)
 		if virtual.IsValid() {
-			k := serviceKey{netip.AddrPortFrom(virtual, port.Port), proto}
+			k := serviceKey{netip.AddrPortFrom(virtual, findBalancedPort(g, port.Port)), proto}
 			if b.services[k] == nil {
 				b.services[k] = &balancer{ready: map[netip.AddrPort]bool{}, allowedBy: map[netip.AddrPort]int{}}
 			}
@@ -214,7 +214,7 @@ func declares(grants []*api.Grant, from netip.Addr, uid string, r network.Refusa
 			if p.Protocol != r.Proto.String() && !(p.Protocol == "" && r.Proto == network.TCP) {
 				continue
 			}
-			virtual := g.Spec.ClusterIP == r.To.String() && p.Port == int32(r.Port)
+			virtual := g.Spec.ClusterIP == r.To.String() && (p.Port == int32(r.Port) || p.Port == 0)
 			declared = declared || virtual
 			for _, list := range [][]api.GrantEndpoint{p.Endpoints, p.NotReady} {
 				for _, e := range list {

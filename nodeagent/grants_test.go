@@ -48,3 +48,29 @@ func TestBalancerSendsNobodyToARefusedEndpoint(t *testing.T) {
 		})
 	}
 }
+
+func TestWideAndNarrowGrantsShareAStableAddress(t *testing.T) {
+	client, address := netip.MustParseAddr("10.64.0.1"), netip.MustParseAddr("10.96.0.9")
+	pods := tenants{client: {uid: "client"}}
+	grant := func(port int32, ready ...api.GrantEndpoint) *api.Grant {
+		return &api.Grant{Spec: api.GrantSpec{
+			Dependency: "d", ServiceName: "web", ClusterIP: address.String(), Headless: true,
+			From:  []api.GrantSource{{IP: client.String(), PodUID: "client"}},
+			Ports: []api.GrantPort{{Protocol: "TCP", Port: port, Endpoints: ready}},
+		}}
+	}
+
+	_, views := rulesOf([]*api.Grant{grant(0)}, pods)
+	if names := views[client].Services; len(names) != 1 || names[0].IP != address {
+		t.Errorf("without a ready pod, the client resolves %v", names)
+	}
+
+	state, _ := rulesOf([]*api.Grant{
+		grant(0, api.GrantEndpoint{IP: "10.64.1.1"}, api.GrantEndpoint{IP: "10.64.1.2"}),
+		grant(8000, api.GrantEndpoint{IP: "10.64.1.2", Port: 8000}),
+	}, pods)
+	common := []netip.AddrPort{netip.MustParseAddrPort("10.64.1.2:0")}
+	if len(state.Services) != 1 || state.Services[0].Port != 0 || !slices.Equal(state.Services[0].Endpoints, common) {
+		t.Errorf("got %v, want one Service on the port 0 with %v", state.Services, common)
+	}
+}

@@ -31,7 +31,7 @@ func (a *agent) limitPublicHosts(access *dataplane.Access, machines []netip.Addr
 	}
 
 	for _, s := range a.services.services.all() {
-		ip, _ := netip.ParseAddr(s.Spec.ClusterIP) // a headless Service has none
+		ip, _ := netip.ParseAddr(cmp.Or(api.FindStableAddress(s), s.Spec.ClusterIP)) // a headless Service may have none
 		access.Services = append(access.Services, dns.Service{Namespace: s.Namespace, Name: s.Name, IP: ip})
 	}
 	slices.SortFunc(access.Services, func(x, y dns.Service) int {

@@ -149,6 +149,9 @@ func (a *agent) reportAccess(p *corev1.Pod, reason, from, target, message string
 func (t *serviceTable) addressed(r network.Refusal) string {
 	proto := r.Proto.String()
 	for _, s := range t.services.all() {
+		if api.FindStableAddress(s) == r.To.String() && (r.Proto == network.TCP || r.Proto == network.UDP) {
+			return fmt.Sprintf("%s/%s:%d", s.Namespace, s.Name, r.Port)
+		}
 		for _, p := range s.Spec.Ports {
 			if s.Spec.ClusterIP == r.To.String() && p.Port == int32(r.Port) && string(p.Protocol) == proto {
 				return fmt.Sprintf("%s/%s:%d", s.Namespace, s.Name, p.Port)

@@ -21,7 +21,7 @@ func listServiceLinks(grants []*api.Grant, p *corev1.Pod) (links []pod.ServiceLi
 		if g.ServiceNamespace != p.Namespace || g.Denied != "" || !slices.ContainsFunc(g.From, func(f api.GrantSource) bool { return f.PodUID == string(p.UID) }) {
 			continue
 		}
-		if _, err := netip.ParseAddr(g.ClusterIP); err != nil {
+		if _, err := netip.ParseAddr(g.ClusterIP); err != nil || g.Headless {
 			continue // headless or absent
 		}
 		key := [2]string{g.ServiceName, g.ClusterIP}

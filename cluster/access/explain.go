@@ -54,7 +54,7 @@ func (e Edge) reaches(from string, to netip.AddrPort, protocol string) (declared
 		if p.Protocol != protocol {
 			continue
 		}
-		virtual := ip == e.Spec.ClusterIP && port == p.Port
+		virtual := ip == e.Spec.ClusterIP && (port == p.Port || p.Port == 0)
 		declared = declared || virtual
 		for _, end := range slices.Concat(p.Endpoints, p.NotReady) {
 			if !virtual && (end.IP != ip || end.Port != port) {

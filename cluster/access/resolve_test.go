@@ -26,6 +26,10 @@ func TestResolve(t *testing.T) {
 		{"headless", []string{`Service store: {spec: {clusterIP: None}}`}, []string{
 			"d-E-1 Deployment/web[10.64.0.9 10.64.0.10] d/store(None) 6379→[ 10.64.0.20:7000 | 10.64.0.21:7000 ] Ready EndpointsReady",
 			"s-D-store-S-store Deployment/store[10.64.0.20 10.64.0.21] d/store(None) 6379→[ 10.64.0.20:7000 | 10.64.0.21:7000 ] 9000→[ 10.64.0.20:9000 | 10.64.0.21:9000 ]"}},
+		{"headless with a stable address", []string{`Service store: {metadata: {annotations: {writ.dev/address: 10.96.0.7}}, spec: {clusterIP: None}}`}, []string{
+			"d-E-1 Deployment/web[10.64.0.9 10.64.0.10] d/store(10.96.0.7) 6379→[ 10.64.0.20:7000 | 10.64.0.21:7000 ] Ready EndpointsReady",
+			"s-D-store-S-store Deployment/store[10.64.0.20 10.64.0.21] d/store(10.96.0.7) 6379→[ 10.64.0.20:7000 | 10.64.0.21:7000 ] 9000→[ 10.64.0.20:9000 | 10.64.0.21:9000 ]" +
+				" 0→[ 10.64.0.20:0 | 10.64.0.21:0 ] 0→[ 10.64.0.20:0 | 10.64.0.21:0 ]"}},
 		{"no service yet", []string{`Service store: null`}, []string{"d-E-1 Deployment/web[10.64.0.9 10.64.0.10] d/store() Pending ServiceMissing"}},
 		{"nothing ready", []string{`Pod store-1-a: null`}, []string{
 			"d-E-1 Deployment/web[10.64.0.9 10.64.0.10] d/store(10.96.0.5) 6379→[ | 10.64.0.21:7000 ] Pending NoReadyEndpoints",

@@ -74,6 +74,13 @@ func (r *resolver) target(g *api.GrantSpec, want []api.PortName, only *Workload)
 	}
 	g.ClusterIP = service.Spec.ClusterIP
 	reachable := listReachablePorts(service, g.ConsumerNamespace, want)
+	if address := api.FindStableAddress(service); address != "" {
+		g.ClusterIP, g.Headless = address, true
+		if only != nil { // a pod that calls its own name may be sent to any pod of its workload
+			reachable = append(reachable, listReachablePorts(service, g.ConsumerNamespace, []api.PortName{api.AnyPort})...)
+		}
+	}
+
 	if WantsAnyPort(want) && len(reachable) == 0 {
 		return []string{string(api.AnyPort)}
 	}

@@ -128,6 +128,9 @@ func (p *problems) validateService(service *corev1.Service) {
 	if headless && (s.Type == corev1.ServiceTypeNodePort || s.Type == corev1.ServiceTypeLoadBalancer) {
 		p.add(api.CodeInvalid, ".spec.clusterIP", "remove it", "a Service of type %s cannot be headless", s.Type)
 	}
+	if value, ok := service.Annotations[api.AnnotationStableAddress]; ok && value != "true" {
+		p.invalid(api.FieldPath(".metadata.annotations", api.AnnotationStableAddress), `must be "true", got %q`, value)
+	}
 	if s.ClusterIP != "" && !headless {
 		p.validateIP(".spec.clusterIP", s.ClusterIP)
 	}

@@ -283,6 +283,9 @@ type GrantSpec struct {
 	// ClusterIP is the cluster IP of the target Service. It is empty or "None" if the
 	// Service has none or does not exist yet.
 	ClusterIP string `json:"clusterIP,omitempty"`
+	// Headless says that clusterIP is the stable address of a headless Service. A connection
+	// to that address keeps its port.
+	Headless bool `json:"headless,omitempty"`
 	// Ports lists the allowed ports of the target Service, with their endpoints.
 	Ports []GrantPort `json:"ports,omitempty"`
 	// From lists the pods of the consumer.

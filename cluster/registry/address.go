@@ -315,6 +315,11 @@ func (t *tx) release(k api.Kind, o object.Object) {
 
 func (t *tx) releaseService(uid string, tree map[string]any) {
 	ips, ports := serviceAddresses(child(tree, "spec"))
+	annotations, _ := metadata(tree)["annotations"].(map[string]any)
+	if address, ok := annotations[api.AnnotationAddress].(string); ok {
+		ips = append(ips, address)
+	}
+
 	for _, ip := range ips {
 		t.give(t.clusterIPPool(), ip, uid)
 	}

@@ -130,6 +130,55 @@ func TestServiceAddresses(t *testing.T) {
 	create(t, c, service(t, "b", taken))
 }
 
+func TestStableAddressOfAHeadlessService(t *testing.T) {
+	c := newWorld(t, nil).As(user)
+	const request = `"writ.dev/stable-address":"true"`
+	headless := func(annotations string) object.Object {
+		return doc(t, `{"apiVersion":"v1","kind":"Service","metadata":{"name":"web","namespace":"default","annotations":{%s}},"spec":{"clusterIP":"None"}}`, annotations)
+	}
+	update := func(annotations string) string {
+		t.Helper()
+		o, err := c.Update(t.Context(), headless(annotations))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return o.Meta().Annotations["writ.dev/address"]
+	}
+	take := func(name, address string) error {
+		_, err := c.Create(t.Context(), service(t, name, fmt.Sprintf(`{"clusterIP":%q,"ports":[{"port":80}]}`, address)))
+		return err
+	}
+
+	o := create(t, c, headless(request))
+	address := o.Meta().Annotations["writ.dev/address"]
+	if err := take("a", address); err == nil || !strings.Contains(err.Error(), "already allocated") {
+		t.Fatalf("another Service takes %q: %v", address, err)
+	}
+	if got := update(request); got != address {
+		t.Errorf("an update changed the address from %s to %q", address, got)
+	}
+	for _, bad := range []string{request + `,"writ.dev/address":"10.96.0.1"`, `"writ.dev/stable-address":"yes"`} {
+		if _, err := c.Update(t.Context(), headless(bad)); !apierrors.IsInvalid(err) {
+			t.Errorf("with %s: %v", bad, err)
+		}
+	}
+
+	if got := update(""); got != "" {
+		t.Errorf("kept %s without the request", got)
+	}
+	if err := take("a", address); err != nil {
+		t.Errorf("after the request is gone: %v", err)
+	}
+
+	address = update(request)
+	if err := c.Delete(t.Context(), o.Key(), ""); err != nil {
+		t.Fatal(err)
+	}
+	if err := take("b", address); err != nil || address == "" {
+		t.Errorf("take %q after the Service is gone: %v", address, err)
+	}
+}
+
 // TestPodAddressIsUsedLate takes every address of a node, then frees some: the
 // one that is free for longest is taken next.
 func TestPodAddressIsUsedLate(t *testing.T) {

@@ -36,6 +36,7 @@ func hasNodePorts(spec map[string]any) bool {
 func (t *tx) carryService(tree, was map[string]any) {
 	spec, old := child(tree, "spec"), child(was, "spec")
 	carryServiceAddresses(spec, old)
+	carryAnnotation(api.AnnotationAddress)(t, tree, was)
 	if spec["type"] == old["type"] {
 		return
 	}
@@ -112,6 +113,9 @@ func (t *tx) allocateService(k api.Kind, next, live object.Object, tree map[stri
 	if err := t.servicePorts(k, next.Key(), uid, spec); err != nil {
 		return err
 	}
+	if err := t.allocateStableAddress(next, live, tree); err != nil {
+		return err
+	}
 	if live.IsZero() {
 		return nil
 	}
@@ -128,6 +132,30 @@ func (t *tx) allocateService(k api.Kind, next, live object.Object, tree map[stri
 		}
 	}
 	return nil
+}
+
+// allocateStableAddress keeps an address for a headless Service as long as it asks for one.
+// No writer chooses the address.
+func (t *tx) allocateStableAddress(next, live object.Object, tree map[string]any) (err error) {
+	uid, address := next.Meta().UID, ""
+	if !live.IsZero() {
+		address = live.Meta().Annotations[api.AnnotationAddress]
+	}
+
+	annotations, _ := metadata(tree)["annotations"].(map[string]any)
+	if annotations[api.AnnotationStableAddress] != "true" || child(tree, "spec")["clusterIP"] != "None" {
+		if address != "" {
+			t.give(t.clusterIPPool(), address, uid)
+		}
+		delete(annotations, api.AnnotationAddress)
+		return nil
+	}
+
+	if address == "" {
+		address, err = t.pick(t.clusterIPPool(), uid)
+	}
+	annotations[api.AnnotationAddress] = address
+	return err
 }
 
 func (t *tx) serviceIP(k api.Kind, key object.Key, uid string, spec map[string]any) error {

@@ -14,6 +14,34 @@ import (
 
 // TestFromBackup: a client that saw more than a restored backup holds is told to
 // list anew, and revisions never go back (kubernetes#107457).
+func TestStableAddressSurvivesRestartAndRestore(t *testing.T) {
+	testenv.RequireSuite(t, "slow")
+	live, backup := t.TempDir(), filepath.Join(t.TempDir(), "backup")
+	const service = `{"apiVersion":"v1","kind":"Service","metadata":{"name":%q,"namespace":"default","annotations":{%q:"true"}},"spec":{"clusterIP":%q,"ports":[{"port":80}]}}`
+	readAddress := func(c api.Client) string {
+		o, err := c.Get(t.Context(), api.Service.Key("default", "web"))
+		expectMessage(t, err, "<nil>")
+		return o.Meta().Annotations[api.AnnotationAddress]
+	}
+
+	s := start(t, live)
+	create(t, s.admin(t), doc(t, service, "web", api.AnnotationStableAddress, "None"))
+	address := readAddress(s.admin(t))
+	s.stop(t)
+	expectMessage(t, os.CopyFS(backup, os.DirFS(live)), "<nil>")
+	expectMessage(t, os.Chmod(filepath.Join(backup, "encryption.key"), 0o600), "<nil>")
+
+	for _, o := range []server.Options{{Data: live}, {Data: backup, FromBackup: true}} {
+		s := startWith(t, o)
+		if got := readAddress(s.admin(t)); got != address {
+			t.Errorf("%s has the address %q, want %s", o.Data, got, address)
+		}
+		_, err := s.admin(t).Create(t.Context(), doc(t, service, "other", api.AnnotationStableAddress, address))
+		expectMessage(t, err, "already allocated")
+		s.stop(t)
+	}
+}
+
 func TestFromBackup(t *testing.T) {
 	testenv.RequireSuite(t, "slow")
 	live, backup := t.TempDir(), filepath.Join(t.TempDir(), "backup")

@@ -85,6 +85,44 @@ func TestEdgeOnAllPorts(t *testing.T) {
 	web.refused("udp", store.addr(6379), store)
 }
 
+func TestServiceOnAllPorts(t *testing.T) {
+	f := newFabric(t)
+	web, old, next, other := pod(t, f, 1), pod(t, f, 2), pod(t, f, 3), pod(t, f, 4)
+	old.echo(6379)
+	next.echo(6379)
+	next.echo(80)
+	address := netip.AddrPortFrom(vip, 6379).String()
+	leadTo := func(backend *testPod, port uint16) (s State) {
+		for _, proto := range []Protocol{TCP, UDP} {
+			s.Services = append(s.Services, Service{IP: vip, Proto: proto, Endpoints: []netip.AddrPort{netip.AddrPortFrom(backend.ip, 0)}})
+			s.Edges = append(s.Edges, edge(web, backend, proto, port), edge(backend, backend, proto, 0))
+		}
+		return s
+	}
+
+	program(t, f, leadTo(old, 0))
+	web.works("tcp", address)
+	datagrams := web.works("udp", address)
+	old.works("tcp", address)
+	other.refused("tcp", address, old)
+	if got, err := f.CollectTraffic(); err != nil || got[edge(web, old, TCP, 6379)].Packets == 0 {
+		t.Errorf("collected %v, %v; want packets on the port that was used", got, err)
+	}
+
+	program(t, f, leadTo(next, 6379))
+	if err := ask(datagrams, 5*time.Second); err != nil {
+		t.Errorf("a UDP client does not follow the Service: %v", err)
+	}
+	stream := web.works("tcp", address)
+	web.refused("tcp", netip.AddrPortFrom(vip, 80).String(), next)
+	refusalTo(t, f, web, netip.AddrPortFrom(vip, 80).String(), TCP)
+
+	program(t, f, leadTo(next, 80))
+	if err := ask(stream, 5*time.Second); !errors.Is(err, unix.ECONNRESET) {
+		t.Errorf("a revoked connection: %v", err)
+	}
+}
+
 func TestFullTrafficSetIsReported(t *testing.T) {
 	f := newFabric(t)
 	web, store := pod(t, f, 1), pod(t, f, 2)

@@ -73,7 +73,7 @@ func findDeparted(was, want elements) map[backend]bool {
 	return gone
 }
 
-// setBalancingRules keeps one rule for each size of Service, because the range
+// setBalancingRules keeps rules for each size of Service, because the range
 // of a random number is a constant of its rule. A lookup that misses falls
 // through, so a Service may have elements of two sizes while it changes.
 func (r *rules) setBalancingRules(sizes map[uint32]bool) error {
@@ -85,17 +85,19 @@ func (r *rules) setBalancingRules(sizes map[uint32]bool) error {
 		return err
 	}
 	for size := range sizes {
-		comment := userdata.AppendString(nil, userdata.TypeComment, fmt.Sprintf("%d endpoints", size))
-		if stale[string(comment)] != nil {
-			delete(stale, string(comment))
-			continue
+		for suffix, translation := range map[string][]expr.Any{"": r.translateService(size), ", any port": r.translateAnyPort(size)} {
+			comment := userdata.AppendString(nil, userdata.TypeComment, fmt.Sprintf("%d endpoints%s", size, suffix))
+			if stale[string(comment)] != nil {
+				delete(stale, string(comment))
+				continue
+			}
+			if err := r.w.reserve(ruleSize); err != nil {
+				return err
+			}
+			rule := newRule(r.balance, translation)
+			rule.UserData = comment
+			r.w.conn.AddRule(rule)
 		}
-		if err := r.w.reserve(ruleSize); err != nil {
-			return err
-		}
-		rule := newRule(r.balance, r.translateService(size))
-		rule.UserData = comment
-		r.w.conn.AddRule(rule)
 	}
 	for _, rule := range stale {
 		if err := r.w.reserve(ruleSize); err != nil {
@@ -111,13 +113,27 @@ func (r *rules) setBalancingRules(sizes map[uint32]bool) error {
 
 // translateService sends a connection to a random endpoint of a Service of that size.
 func (r *rules) translateService(size uint32) []expr.Any {
+	return append(r.pickEndpoint(size, transport(reg2, offPort)),
+		&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV4, RegAddrMin: reg0, RegProtoMin: reg1, Specified: true},
+	)
+}
+
+// translateAnyPort is translateService for a Service with the port 0. It keeps the port.
+func (r *rules) translateAnyPort(size uint32) []expr.Any {
+	return append(r.pickEndpoint(size, &expr.Immediate{Register: reg2, Data: make([]byte, 4)}),
+		&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV4, RegAddrMin: reg0},
+	)
+}
+
+// pickEndpoint loads an endpoint's address into reg0 and its port into reg1. loadPort
+// puts the Service's port into reg2.
+func (r *rules) pickEndpoint(size uint32, loadPort expr.Any) []expr.Any {
 	return []expr.Any{
 		network(reg0, offDestination),
 		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: reg1},
-		transport(reg2, offPort),
+		loadPort,
 		&expr.Immediate{Register: reg3, Data: binaryutil.NativeEndian.PutUint32(size)},
 		&expr.Numgen{Register: reg4, Modulus: max(size, 1), Type: unix.NFT_NG_RANDOM},
 		&expr.Lookup{SourceRegister: reg0, DestRegister: reg0, IsDestRegSet: true, SetName: r.sets.services.Name},
-		&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV4, RegAddrMin: reg0, RegProtoMin: reg1, Specified: true},
 	}
 }

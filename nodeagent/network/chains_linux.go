@@ -62,6 +62,7 @@ func (r *rules) addChains() *nftables.Chain {
 	service := hook("service", nat, nftables.ChainHookPrerouting, -100)
 	r.rule(service, jump(r.balance))
 	r.rule(service, r.translateService(anySize))
+	r.rule(service, r.translateAnyPort(anySize))
 	// After translation, so that edges speak of endpoints, and before routing,
 	// so that one chain sees what is for pods, for the node, and for nobody.
 	r.verdict(hook("access", filter, nftables.ChainHookPrerouting, -90))

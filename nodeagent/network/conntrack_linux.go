@@ -71,11 +71,14 @@ func (t *tracker) forgetBackends(gone map[backend]bool) error {
 	return t.remove(matchFlow(func(f *netlink.ConntrackFlow) bool {
 		to, ok1 := netip.AddrFromSlice(f.Forward.DstIP)
 		by, ok2 := netip.AddrFromSlice(f.Reverse.SrcIP)
-		return ok1 && ok2 && gone[backend{
-			proto:    Protocol(f.Forward.Protocol),
-			virtual:  netip.AddrPortFrom(to.Unmap(), f.Forward.DstPort),
-			endpoint: netip.AddrPortFrom(by.Unmap(), f.Reverse.SrcPort),
-		}]
+		isGone := func(virtualPort, endpointPort uint16) bool {
+			return gone[backend{
+				proto:    Protocol(f.Forward.Protocol),
+				virtual:  netip.AddrPortFrom(to.Unmap(), virtualPort),
+				endpoint: netip.AddrPortFrom(by.Unmap(), endpointPort),
+			}]
+		}
+		return ok1 && ok2 && (isGone(f.Forward.DstPort, f.Reverse.SrcPort) || isGone(0, 0))
 	}))
 }
 

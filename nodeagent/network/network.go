@@ -113,7 +113,8 @@ type Edge struct {
 }
 
 // Service is a virtual address that stands for its endpoints. Without
-// endpoints it refuses at once.
+// endpoints it refuses at once. If its port and its endpoints' ports are 0, it
+// stands for every port, and a connection keeps its port.
 type Service struct {
 	IP        netip.Addr
 	Proto     Protocol

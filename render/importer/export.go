@@ -16,7 +16,7 @@ var (
 		"deletionGracePeriodSeconds", "managedFields", "selfLink", "ownerReferences",
 	}
 	serverAnnotations = []string{
-		"kubectl.kubernetes.io/last-applied-configuration", "deployment.kubernetes.io/revision", "writ.dev/release", "writ.dev/denied-hosts",
+		"kubectl.kubernetes.io/last-applied-configuration", "deployment.kubernetes.io/revision", "writ.dev/release", "writ.dev/denied-hosts", "writ.dev/address",
 		"deprecated.daemonset.template.generation", "pv.kubernetes.io/bind-completed", "pv.kubernetes.io/bound-by-controller",
 		"volume.kubernetes.io/selected-node", "volume.kubernetes.io/storage-provisioner", "volume.beta.kubernetes.io/storage-provisioner",
 	}
