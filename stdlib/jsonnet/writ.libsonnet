@@ -117,12 +117,13 @@ local server(at, kind, name, spec) =
   }, ['image'])(at, spec);
   local w = replicated(at, kind, c.name(at + '.name', name), s, ports);
   local headless = stateful || service.get(s, 'allPorts', false);
+  local stable = headless && !stateful;
   local hasService = headless || std.length(ports) > 0;
-  local services = if hasService then service.services(w.meta(name), w.selector, ports, function(p) p, headless) else {};
+  local services = if hasService then service.services(w.meta(name), w.selector, ports, function(p) p, headless, stable) else {};
   local private = { [p]: { [f]: ports[p][f] for f in std.objectFields(ports[p]) if f != 'nodePort' } + { public: false } for p in std.objectFields(ports) };
   local aliases = {
     ['alias-' + alias]:
-      if hasService then service.services(w.meta(alias), w.selector, private, function(p) p, headless).service
+      if hasService then service.services(w.meta(alias), w.selector, private, function(p) p, headless, stable).service
       else c.fail(at, 'aliases need ports or allPorts')
     for alias in std.set(service.get(s, 'aliases', []))
   };

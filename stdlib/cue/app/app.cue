@@ -80,7 +80,8 @@ package app
 	_ports: ports
 
 	// allPorts lets a dependency on "NAME:*" reach every port of the pods, listed or not.
-	// The Service is then headless: its name resolves to the addresses of the ready pods.
+	// The Service is then headless. On Writ's cluster its name still has one fixed address;
+	// on Kubernetes, and for a StatefulSet, it resolves to the addresses of the ready pods.
 	allPorts?: bool
 	// aliases are further host names. Each is a Service, and needs its own dependency.
 	aliases?: [...#Name]
@@ -110,13 +111,14 @@ package app
 			"offer": (_#OfferDocument & {meta: _meta & {"name": _service}, terms: offer, backend: {kind: _kind, "name": name}}).out
 		}
 		let IsHeadless = [if allPorts != _|_ if allPorts {true}, _kind == "StatefulSet"][0]
+		let IsStable = IsHeadless && _kind != "StatefulSet"
 		if aliases != _|_ for alias in aliases {
 			if len(ports) == 0 && !IsHeadless if name != "" {error("aliases need ports or allPorts")}
-			"alias-\(alias)": (_#AliasService & {#meta: _meta & {"name": alias}, #selector: _selector, #ports: ports, #headless: IsHeadless}).out
+			"alias-\(alias)": (_#AliasService & {#meta: _meta & {"name": alias}, #selector: _selector, #ports: ports, #headless: IsHeadless, #stable: IsStable}).out
 		}
 		if _hasService if len(ports) > 0 || IsHeadless {
 			let Selector = [if _compat.serviceSelector != _|_ {_compat.serviceSelector}, _selector][0]
-			(_#Services & {#name: _service, #meta: _meta, #compat: _compat, #selector: Selector, #ports: ports, #headless: IsHeadless, #byName: true}).out
+			(_#Services & {#name: _service, #meta: _meta, #compat: _compat, #selector: Selector, #ports: ports, #headless: IsHeadless, #stable: IsStable, #byName: true}).out
 		}
 		if ingress != _|_ {
 			"ingress": (_#IngressDocument & {#spec: ingress, #service: _service, #compat: _compat, #ports: ports, #meta: _meta}).out

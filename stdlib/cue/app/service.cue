@@ -60,7 +60,7 @@ import (
 		}
 		if len(ports) > 0 {
 			if len(selector) == 0 if name != "" {error("ports need a selector: the labels of the pods that serve")}
-			(_#Services & {#name: name, #meta: _meta, #selector: selector, #ports: ports, #headless: headless, #byName: false}).out
+			(_#Services & {#name: name, #meta: _meta, #selector: selector, #ports: ports, #headless: headless, #stable: false, #byName: false}).out
 		}
 		if len(ports)+len(dependencies) == 0 if name != "" {error("a service needs ports or dependencies")}
 		(_#Edges & {consumer: workload, meta: _meta, prefix: name, uses: dependencies}).out
@@ -77,6 +77,9 @@ _#Services: {
 	#headless: _
 	#compat: {...}
 
+	// #stable asks for one fixed address, although the Service is headless.
+	#stable: _
+
 	// #byName says that the container's ports have the same names.
 	#byName: _
 	let Names = [if #compat.sorted != _|_ {[for n, _ in #ports {n}]}, list.SortStrings([for n, _ in #ports {n}])][0]
@@ -88,6 +91,7 @@ _#Services: {
 				apiVersion: "v1"
 				kind:       "Service"
 				if !second {metadata: #meta & {name: #name, ...}}
+				if !second && #stable {metadata: _stableMeta}
 				if second {metadata: #meta & {name: regexp.Find("^.{1,56}", #name) + "-public", ...}}
 				spec: {
 					...
@@ -111,16 +115,20 @@ _#Services: {
 	}
 }
 
+_stableMeta: {annotations: {"writ.dev/stable-address": "true", ...}, ...}
+
 // _#AliasService makes a Service with another name for the same ports. It publishes none.
 _#AliasService: {
 	#meta:     _
 	#selector: _
 	#ports:    _
 	#headless: _
+	#stable:   _
 	out: {
 		apiVersion: "v1"
 		kind:       "Service"
 		metadata:   #meta
+		if #stable {metadata: _stableMeta}
 		spec: {
 			...
 			if #headless {clusterIP: "None"}

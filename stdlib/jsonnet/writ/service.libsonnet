@@ -63,13 +63,16 @@ local external(s) =
 
   // services makes the Service for all ports. Kubernetes publishes every port of a
   // NodePort Service, so public ports get a second one unless all are public.
-  services(meta, selector, ports, target, headless)::
+  // stable asks for one fixed address, although the Service is headless.
+  services(meta, selector, ports, target, headless, stable=false)::
     local public = [p for p in std.objectFields(ports) if ports[p].public];
     local split = public != [] && (headless || std.length(public) < std.length(ports));
     local document(second) = {
       apiVersion: 'v1',
       kind: 'Service',
-      metadata: if second then meta { name: std.substr(meta.name, 0, 56) + '-public' } else meta,
+      metadata:
+        if second then meta { name: std.substr(meta.name, 0, 56) + '-public' }
+        else meta { [if stable then 'annotations']+: { 'writ.dev/stable-address': 'true' } },
       spec: {
         [if public != [] && second == split then 'type']: 'NodePort',
         [if headless && !second then 'clusterIP']: 'None',
