@@ -149,7 +149,7 @@ func rejectPlan(object, path, message string) error {
 }
 
 // allocated matches the fields that get another value in each dry run of a creation.
-var allocated = regexp.MustCompile(`^\.spec\.(clusterIP|healthCheckNodePort|ports\[.*\]\.nodePort)|writ\.dev/address\b|kube-api-access-|/kubernetes\.io/serviceaccount\]`)
+var allocated = regexp.MustCompile(`^\.spec\.(clusterIP|healthCheckNodePort|ports\[.*\]\.nodePort)|kube-api-access-|/kubernetes\.io/serviceaccount\]`)
 
 // matchesListed compares the changes that an item's plan tells with those it makes,
 // and returns a path where they differ. Values of Secrets are not in a plan.

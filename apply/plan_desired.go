@@ -47,6 +47,7 @@ func own(k api.Kind, tree map[string]any) map[string]any {
 			delete(meta, name)
 		}
 		dropMark(meta)
+		dropEntry(meta, "annotations", api.AnnotationAddress)
 		out["metadata"] = meta
 	}
 	return out

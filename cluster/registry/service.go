@@ -148,6 +148,9 @@ func (t *tx) allocateStableAddress(next, live object.Object, tree map[string]any
 			t.give(t.clusterIPPool(), address, uid)
 		}
 		delete(annotations, api.AnnotationAddress)
+		if address != "" && len(annotations) == 0 {
+			delete(metadata(tree), "annotations")
+		}
 		return nil
 	}
 
