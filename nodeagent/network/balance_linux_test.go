@@ -47,8 +47,8 @@ func TestLargeProgramsFitTheDefaultSocket(t *testing.T) {
 		want, _, err := encodeServices(state.Services)
 		rules, listErr := f.rules.w.listRules(f.rules.balance)
 		must(t, err, listErr, f.rules.readContent())
-		if got := f.rules.content[f.rules.sets.services]; !maps.Equal(got, want) || len(rules) != services {
-			t.Errorf("round %d: the kernel has %d endpoints and %d rules, want %d and %d", round, len(got), len(rules), len(want), services)
+		if got := f.rules.content[f.rules.sets.services]; !maps.Equal(got, want) || len(rules) != 2*services {
+			t.Errorf("round %d: the kernel has %d endpoints and %d rules, want %d and %d", round, len(got), len(rules), len(want), 2*services)
 		}
 	}
 }
