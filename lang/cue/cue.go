@@ -99,8 +99,8 @@ func eval(ctx context.Context, p lang.Program, k reuse) (*lang.Result, error) {
 	r, l, err := evalOnce(ctx, p, k, !p.Cover)
 	if p.Cover && (err != nil || len(r.Faults) > 0) { // perhaps only because nothing is shared
 		again, _, errAgain := evalOnce(ctx, p, k, true)
-		if errAgain == nil && (err != nil || len(again.Faults) < len(r.Faults)) {
-			return again, nil
+		if err != nil || (errAgain == nil && len(again.Faults) < len(r.Faults)) {
+			return again, errAgain
 		}
 	}
 	if err == nil {

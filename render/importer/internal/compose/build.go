@@ -41,8 +41,11 @@ type build struct {
 }
 
 // convertBuilds adds an image for each distinct build, and gives it to the services that run it.
+// An image is named after its first service, so the apps precede the hooks.
 func (c *converter) convertBuilds() {
-	for _, s := range c.services {
+	apps := slices.DeleteFunc(slices.Clone(c.services), func(s *service) bool { return s.isJob })
+	hooks := slices.DeleteFunc(slices.Clone(c.services), func(s *service) bool { return !s.isJob })
+	for _, s := range slices.Concat(apps, hooks) {
 		if s.Build == nil {
 			continue
 		}

@@ -106,12 +106,12 @@ func Convert(ctx context.Context, o Options) (*Result, error) {
 		c.services, c.Project.Units = append(c.services, s), append(c.Project.Units, s.unit)
 	}
 
+	c.findJobs()
 	c.convertBuilds()
 	for _, s := range c.services {
 		c.readBinds(s)
 		c.readPorts(s)
 	}
-	c.findJobs()
 	c.convertHostNames()
 
 	for _, s := range c.services {
