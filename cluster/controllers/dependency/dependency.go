@@ -137,13 +137,14 @@ func when(facts func(object.Object) any, next mapper) mapper {
 func labelsOf(o object.Object) string { return labels.Set(o.Meta().Labels).String() }
 
 // podFacts is what of a pod decides about access: who it is, whether it holds an
-// address, and its labels. Readiness arrives through the EndpointSlices.
+// address, and its labels. Readiness arrives through the EndpointSlices. A deletion
+// may not: a Grant for every port keeps a pod that lacks the Service's ports, and so is in no slice.
 func podFacts(o object.Object) any {
 	type facts struct {
 		uid, controller, ip, labels string
-		live, granted               bool
+		live, granted, deleted      bool
 	}
-	f := facts{uid: o.Meta().UID, labels: labelsOf(o)}
+	f := facts{uid: o.Meta().UID, labels: labelsOf(o), deleted: o.Meta().DeletionTimestamp != ""}
 	if r := o.Controller(); r != nil {
 		f.controller = r.UID
 	}
