@@ -84,6 +84,9 @@ type Options struct {
 	// HTTPSPort that is taken moves to any free port, and Ingresses leave their default ports
 	// alone. Ports learns each open node port, under [NameNodePort].
 	YieldsPorts bool
+	// DiscountsResume is for a cluster that its user stops and resumes. The start of a container
+	// that ran under an earlier agent then does not count as a restart.
+	DiscountsResume bool
 	// Proxies are those in front of Ingresses. It may be nil.
 	Proxies *Proxies
 	// APIAddress is the API server's host:port, for pods that depend on the API.

@@ -232,9 +232,10 @@ func (s *podSet) host(p *corev1.Pod, verdict rejection) *hostedPod {
 		Attach: func(ctx context.Context, netNS int) error {
 			return a.fabric.Attach(ctx, network.PodNet{UID: uid, IP: ip, NetNS: netNS})
 		},
-		Detach:   func() error { return a.fabric.Detach(uid) },
-		Withdraw: func(ctx context.Context) { a.withdraw(ctx, p) },
-		Dial:     a.fabric.Dial,
+		DiscountsResume: a.o.DiscountsResume,
+		Detach:          func() error { return a.fabric.Detach(uid) },
+		Withdraw:        func(ctx context.Context) { a.withdraw(ctx, p) },
+		Dial:            a.fabric.Dial,
 		ConfigMap: func(ctx context.Context, name string) (*corev1.ConfigMap, error) {
 			return get[corev1.ConfigMap](ctx, a.o.Client, api.ConfigMap.Key(p.Namespace, name))
 		},

@@ -105,6 +105,9 @@ func (w *Worker) adopt(ctx, setup context.Context) error {
 		return fmt.Errorf("adopt pod: %w", err)
 	}
 	w.machine = restoreMachine(w.pod, left, w.o.Now())
+	if w.o.DiscountsResume {
+		w.machine.discountResume()
+	}
 	if !left.sandbox {
 		return nil
 	}

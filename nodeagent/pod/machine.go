@@ -80,8 +80,9 @@ type container struct {
 	// has started in this sandbox, even if it restarts later.
 	init, sidecar, passed bool
 	phase                 phase
-	// run counts the runs begun; the restart count is one less.
-	run int
+	// run counts the runs begun. The restart count omits the first run, discountedRuns more,
+	// and the run after resumedAfter unless that is 0.
+	run, discountedRuns, resumedAfter int
 	// crashes counts ends since the last long run, and failures failed
 	// attempts to start in a row.
 	crashes, failures int

@@ -90,7 +90,7 @@ func (m *machine) phase() corev1.PodPhase {
 func (m *machine) containerStatus(c *container) corev1.ContainerStatus {
 	s := corev1.ContainerStatus{
 		Name: c.spec.Name, Image: c.imageRef, ImageID: c.image.ID, ContainerID: c.id,
-		RestartCount: int32(max(0, c.run-1)), Ready: c.ready || c.init && !c.sidecar && c.isInitDone(),
+		RestartCount: c.countRestarts(), Ready: c.ready || c.init && !c.sidecar && c.isInitDone(),
 	}
 	started := c.started
 	s.Started = &started
@@ -104,9 +104,6 @@ func (m *machine) containerStatus(c *container) corev1.ContainerStatus {
 	default:
 		s.State.Waiting = m.waitingState(c)
 		s.LastTerminationState.Terminated = c.state
-		if c.phase == waiting && c.run > 0 {
-			s.RestartCount = int32(c.run - 1)
-		}
 	}
 	return s
 }

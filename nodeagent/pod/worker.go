@@ -48,6 +48,8 @@ type Options struct {
 	// Withdraw returns when nobody is sent to the pod, which is being deleted, any
 	// more, or when ctx ends. Its containers are asked to end only then.
 	Withdraw func(ctx context.Context)
+	// DiscountsResume keeps the first start of each container under this worker out of its restart count.
+	DiscountsResume bool
 	// Dial connects to the pod from the node, for probes.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// ConfigMap and Secret fetch objects of the pod's namespace.
@@ -138,6 +140,9 @@ func New(o Options) *Worker {
 		machine:  newMachine(o.Pod, o.Now()),
 		volumes:  volumeSet{byName: map[string]*volume{}, stale: make(chan struct{}, 1)},
 		bindings: bindingSet{stale: make(chan struct{}, 1)},
+	}
+	if o.DiscountsResume {
+		w.machine.discountResume()
 	}
 	w.engine, _ = o.Runtime.(runtime.Engine)
 	w.durable, _ = o.Runtime.(runtime.Durable)

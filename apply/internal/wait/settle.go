@@ -22,7 +22,9 @@ import (
 // containerRun identifies one run of a container.
 type containerRun struct {
 	pod, container string
-	restarts       int32
+	// id tells runs apart where a resumed cluster does not count a restart.
+	id       string
+	restarts int32
 }
 
 func lacksProbe(c corev1.Container) bool { return c.ReadinessProbe == nil && c.StartupProbe == nil }
@@ -73,7 +75,7 @@ func (e *evaluator) hasSettled(pod *corev1.Pod, settle time.Duration) bool {
 			return false
 		}
 
-		started := e.started[containerRun{string(pod.UID), s.Name, s.RestartCount}]
+		started := e.started[containerRun{string(pod.UID), s.Name, s.ContainerID, s.RestartCount}]
 		if due := started.Add(settle + measureEarlyCrash(s)); time.Now().Before(due) {
 			e.recheckAt(due)
 			return false
@@ -113,7 +115,7 @@ func measureEarlyCrash(s corev1.ContainerStatus) time.Duration {
 // for starts that were not observed.
 func (e *evaluator) noteStarts(pod *corev1.Pod, isObserved bool) {
 	for _, s := range pod.Status.ContainerStatuses {
-		run := containerRun{string(pod.UID), s.Name, s.RestartCount}
+		run := containerRun{string(pod.UID), s.Name, s.ContainerID, s.RestartCount}
 		if s.State.Running == nil || !e.started[run].IsZero() {
 			continue
 		}

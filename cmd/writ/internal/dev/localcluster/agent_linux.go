@@ -59,7 +59,7 @@ func serveNode(ctx context.Context, o AgentOptions, id *identity.Identity, volum
 		APIAddress: id.APIAddress, Address: id.Address, Listen: netip.AddrPortFrom(id.Address, o.Port).String(),
 		Publish: publish.String(), Proxies: &o.Proxies, Ports: o.ports, YieldsPorts: o.yieldsPorts,
 		HTTPPort: o.HTTPPort, HTTPSPort: o.HTTPSPort, DNSServer: o.DNSServer, MTU: o.MTU, KeepPods: o.Runtime.keepsPods(), LogMaxBytes: o.LogMaxBytes,
-		ShutdownTimeout: o.ShutdownTimeout, ReservedMemory: o.ReservedMemory,
+		ShutdownTimeout: o.ShutdownTimeout, ReservedMemory: o.ReservedMemory, DiscountsResume: o.Runtime.ephemeral,
 	})
 	return errors.Join(err, rt.Close())
 }
