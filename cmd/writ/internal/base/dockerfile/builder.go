@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -117,7 +118,7 @@ func (b builder) buildArchive(ctx context.Context, staged *stage, o Options) (st
 		return "", context.Cause(ctx)
 	}
 	if err != nil {
-		return "", &Error{err.Error(), suggestBuildFix(o)}
+		return "", &Error{err.Error(), suggestBuildFix(o, err)}
 	}
 	defer b.removeTag(ctx, ownTag)
 
@@ -218,7 +219,19 @@ func (b builder) run(ctx context.Context, c command) error {
 	return fmt.Errorf("%s %s: %w%s", b.name, c.args[0], err, formatLastLines(output.String()))
 }
 
-func suggestBuildFix(o Options) string {
+// unresolvedName matches how Podman and Buildah refuse an image without a registry. Writ does not
+// choose one for them, because registries.conf may omit search registries on purpose.
+var unresolvedName = regexp.MustCompile(`short-name "([\w./:@-]+)" did not resolve`)
+
+func suggestBuildFix(o Options, failure error) string {
+	if match := unresolvedName.FindStringSubmatch(failure.Error()); match != nil {
+		name := match[1]
+		if !strings.Contains(name, "/") {
+			name = "library/" + name
+		}
+		return fmt.Sprintf("write docker.io/%s in the Dockerfile; unlike Docker, this builder assumes no registry", name)
+	}
+
 	const fix = "fix the Dockerfile or the step that failed"
 	if o.Arch == runtime.GOARCH {
 		return fix

@@ -187,6 +187,20 @@ func TestFailureEndsWithOutput(t *testing.T) {
 	}
 }
 
+func TestShortNameFailureNamesFullReference(t *testing.T) {
+	for name, want := range map[string]string{"python:3.13-slim": "docker.io/library/python:3.13-slim", "grafana/k6": "docker.io/grafana/k6"} {
+		l := newLab(t, podman)
+		writeFiles(t, l.dir, map[string]string{
+			"podman-build": `echo 'Error: creating build container: short-name "` + name + `" did not resolve to an alias'; exit 125`,
+		})
+
+		_, err := Build(t.Context(), l.store, l.options)
+		if err == nil || !strings.Contains(err.Error(), "write "+want+" in the Dockerfile") {
+			t.Errorf("got %v, want a hint to write %s", err, want)
+		}
+	}
+}
+
 func TestCancelInterruptsBuilder(t *testing.T) {
 	l := newLab(t, buildah)
 	writeFiles(t, l.dir, map[string]string{
