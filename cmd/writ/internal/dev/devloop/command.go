@@ -102,8 +102,9 @@ func (c *Command) Run(ctx context.Context, t Target) error {
 	if c.Delegate != nil {
 		execute = c.Delegate
 	}
-	c.ui.Step("run", "%s", terminal.Sanitize(strings.Join(c.args, " ")))
-	code, err := execute(append(published.FormatVariables(addresses), "KUBECONFIG="+kubeconfig, "WRIT_KUBECONFIG="+kubeconfig))
+	variables := append(published.FormatVariables(addresses), "KUBECONFIG="+kubeconfig, "WRIT_KUBECONFIG="+kubeconfig)
+	c.ui.Step("run", "%s  (with %s)", terminal.Sanitize(strings.Join(c.args, " ")), formatNames(variables))
+	code, err := execute(variables)
 	if code != 0 {
 		time.Sleep(reportDelay)
 	}
@@ -116,6 +117,15 @@ func (c *Command) Run(ctx context.Context, t Target) error {
 	c.ui.Step("failed", "the command exited with code %d", code)
 	_, _ = report.text.WriteTo(c.ui.Err)
 	return terminal.ExitError(code)
+}
+
+// formatNames lists the names of environment variables.
+func formatNames(variables []string) string {
+	names := make([]string, len(variables))
+	for i, v := range variables {
+		names[i], _, _ = strings.Cut(v, "=")
+	}
+	return strings.Join(names, ", ")
 }
 
 // Execute starts the command with the standard streams of this process and further environment

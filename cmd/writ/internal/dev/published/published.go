@@ -114,11 +114,13 @@ func describeService(s *corev1.Service, locate NodePortLocator) (addresses []Add
 }
 
 // GuessScheme returns the likely URL prefix of a port, such as "http://", or "" if
-// neither its name nor its number suggests one.
+// neither its appProtocol, its name nor its number suggests one.
 func GuessScheme(p corev1.ServicePort) string {
 	switch {
 	case p.Protocol == corev1.ProtocolUDP:
 		return "udp://"
+	case p.AppProtocol != nil && (*p.AppProtocol == "http" || *p.AppProtocol == "https"):
+		return *p.AppProtocol + "://"
 	case strings.HasPrefix(p.Name, "https") || p.Port == 443:
 		return "https://"
 	case strings.HasPrefix(p.Name, "http") || p.Port == 80 || p.Port == 8080:
