@@ -76,7 +76,7 @@ func listOwnClusters(running []host.LocalCluster, dir string) []host.LocalCluste
 func selectOnly(clusters []host.LocalCluster) (kubeconfig string, _ error) {
 	switch len(clusters) {
 	case 0:
-		return "", errors.New("no cluster is running here under 'writ up', and the current context of ~/.kube/config counts only for --target kube; name a cluster with --env, --context or --kubeconfig, or start one with 'writ up DIR' or 'writ server'")
+		return "", errors.New("no cluster is running here; start one with 'writ up', and leave it running in another terminal. For another cluster, such as a 'writ server', pass --env, --context or --kubeconfig; the current context of ~/.kube/config counts only for --target kube")
 	case 1:
 		return clusters[0].Kubeconfig, nil
 	}

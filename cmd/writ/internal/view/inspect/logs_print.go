@@ -19,6 +19,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/term"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -117,14 +118,58 @@ func (p *logPrinter) printTarget(ctx context.Context, q api.LogQuery) error {
 	if canSearch && (r.Grep != "" || !r.Since.IsZero() || r.WithDependencies) {
 		return p.search(ctx, q)
 	}
-	sources, err := findLogSources(ctx, c, q)
+	pods, err := FindPods(ctx, c, q.Namespace, q.Target())
 	if canSearch && (apierrors.IsNotFound(err) || errors.Is(err, ErrNoPods)) {
 		p.hasNoPods = kind.Kind != api.Pod.Kind
 		return p.search(ctx, q)
 	} else if err != nil {
 		return err
 	}
-	return p.stream(ctx, sources)
+
+	sources, err := listLogSources(pods, q.Container, q.InitContainers)
+	if err != nil {
+		return err
+	}
+	if r.Follow || r.Previous {
+		return p.stream(ctx, sources)
+	}
+	return p.streamStarted(ctx, pods, sources)
+}
+
+// streamStarted is stream with a note instead of each container that has not started.
+func (p *logPrinter) streamStarted(ctx context.Context, pods []*corev1.Pod, sources []api.LogSource) error {
+	var started []api.LogSource
+	var waiting []string
+	for _, source := range sources {
+		pod := pods[slices.IndexFunc(pods, func(pod *corev1.Pod) bool { return pod.Name == source.Pod })]
+		if reason := findWaitReason(pod, source.Container); reason != "" {
+			waiting = append(waiting, fmt.Sprintf("container %s of pod %s has not started yet (%s)", source.Container, source.Pod, terminal.Sanitize(reason)))
+		} else {
+			started = append(started, source)
+		}
+	}
+	if len(started) == 0 {
+		return fmt.Errorf("there are no logs: %s; 'writ logs -f' waits for them", strings.Join(waiting, ", and "))
+	}
+
+	for _, message := range waiting {
+		p.notes = append(p.notes, api.LogNote{Message: message})
+	}
+	p.prefix = len(sources) > 1
+	return p.stream(ctx, started)
+}
+
+// findWaitReason returns why a container has never started, or "" if it may have logs.
+func findWaitReason(pod *corev1.Pod, container string) string {
+	for _, s := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		if s.Name == container && s.State.Waiting != nil && !hasStarted(s) {
+			return cmp.Or(s.State.Waiting.Reason, "Waiting")
+		}
+	}
+	if pod.Status.Phase == corev1.PodPending && len(pod.Status.ContainerStatuses) == 0 {
+		return string(corev1.PodPending)
+	}
+	return ""
 }
 
 // logPrinter prints the result of one LogRequest.

@@ -154,12 +154,15 @@ func (p *logPrinter) selectContainers(pod *corev1.Pod, withInit bool) (selected 
 	}
 
 	for _, s := range statuses {
-		hasStarted := s.State.Running != nil || s.State.Terminated != nil || s.LastTerminationState.Terminated != nil
-		if hasStarted && (p.request.Container == "" || p.request.Container == s.Name) {
+		if hasStarted(s) && (p.request.Container == "" || p.request.Container == s.Name) {
 			selected = append(selected, s)
 		}
 	}
 	return selected
+}
+
+func hasStarted(s corev1.ContainerStatus) bool {
+	return s.State.Running != nil || s.State.Terminated != nil || s.LastTerminationState.Terminated != nil
 }
 
 func (p *logPrinter) searchWorkloads(ctx context.Context, q api.LogQuery, workloads []object.Key) error {
