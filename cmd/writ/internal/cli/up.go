@@ -27,13 +27,14 @@ and apply DIR. The environment defaults to dev. Once the application is ready, p
 URLs and report crashes and denied connections, with the declarations they need, until Ctrl-C.
 
 With --watch, build, plan and apply again whenever a source file is saved. A save that fails
-prints its error and leaves the application running.
+prints its error and leaves the application running. A first build or render that fails also
+waits for a save.
 
 With a COMMAND, run it on this machine once the application is ready, stop, and exit with its
 exit code. It gets KUBECONFIG, WRIT_KUBECONFIG, WRIT_URL_NAME for each published Ingress or
-Service, and WRIT_URL if there is only one URL. The run starts without data and keeps none,
-unless --data is set. It has a cluster of its own, so the project may be up meanwhile. If the
-application does not become ready, the exit code is 1.
+Service, and WRIT_URL if there is only one HTTP(S) URL or only one address. The run starts
+without data and keeps none, unless --data is set. It has a cluster of its own, so the project
+may be up meanwhile. If the application does not become ready, the exit code is 1.
 
 The URLs stay the same between runs. With edition 2027 in writ.yaml, so does the data of each
 environment, until --reset or --delete-data deletes it. Without the edition, only --data keeps it.
@@ -97,7 +98,10 @@ it.`,
 			if a.cluster.Context != "" {
 				return contextup.Up(cmd.Context(), a.cluster, config, completeContextOptions(remote, o))
 			}
-			o.Logger = a.logger(verbose)
+			o.Logger = a.ui.NewLogger()
+			if verbose {
+				o.Logger = a.logger(verbose)
+			}
 			return localcluster.Up(cmd.Context(), a.ui, config, o)
 		},
 	}

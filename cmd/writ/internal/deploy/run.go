@@ -92,7 +92,9 @@ func (o Options) Consent() apply.Consent {
 // nobody confirms.
 func (c *Change) CheckClaimsStay(mayDelete bool) error {
 	if claims := c.Plan.DeletedClaims(); len(claims) > 0 && !mayDelete {
-		return fmt.Errorf("nothing was applied: the plan deletes %v, which may hold data; restore that part of the project, or pass --delete-claims", claims)
+		return diag.List{{
+			Code: "DELETES", Message: fmt.Sprintf("nothing was applied: the plan deletes %v, which may hold data; restore that part of the project, or pass --delete-claims", claims),
+		}}
 	}
 	return nil
 }

@@ -35,6 +35,8 @@ type Printer struct {
 	counterShown bool
 	// printed holds the lines of StepOnce.
 	printed []string
+
+	held heldSteps
 }
 
 // New detects what the two streams support.
@@ -86,7 +88,10 @@ func Sanitize(text string) string {
 
 // Step prints a labeled status line.
 func (ui *Printer) Step(name, format string, args ...any) {
-	fmt.Fprintf(ui.Err, "%s %s\n", Paint(ui.ErrColor, Bold, fmt.Sprintf("%-9s", name)), fmt.Sprintf(format, args...))
+	line := fmt.Sprintf("%s %s\n", Paint(ui.ErrColor, Bold, fmt.Sprintf("%-9s", name)), fmt.Sprintf(format, args...))
+	if !ui.held.add(name, line) {
+		fmt.Fprint(ui.Err, ui.held.take()+line)
+	}
 }
 
 // StepOnce is Step for a line that several parts of a command may print.

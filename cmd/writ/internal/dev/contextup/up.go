@@ -91,7 +91,10 @@ func Up(ctx context.Context, f deploy.Connector, config project.Config, o Option
 		s.TakeSnapshot(ctx, p)
 	}
 
-	s.copy, err = s.loadCopy(ctx, p)
+	_, err = s.LoadFirst(ctx, p, func(p *project.Project) (err error) {
+		s.copy, err = s.loadCopy(ctx, p)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -227,6 +230,7 @@ func (s *session) run(ctx context.Context) error {
 		s.forwarder.Ports = devloop.OpenPorts(s.UI, s.copy.Project.Dir, "forwarded-ports.json")
 	}
 	s.monitor = devloop.Monitor{Client: s.copy.Cluster.Direct, Namespace: s.copy.Namespace}
+	s.monitor.Earlier, _ = devloop.ListEventVersions(ctx, s.monitor.Client, s.copy.Namespace) // the user may not read Events
 
 	var probe sync.WaitGroup
 	probeCtx, stopProbe := context.WithCancel(ctx)

@@ -5,6 +5,7 @@ package devloop
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"path/filepath"
@@ -32,6 +33,9 @@ func SelectEnvironment(ui *terminal.Printer, p *project.Project) {
 	}
 }
 
+// ErrUnchanged is the result of an Apply that had nothing to do. See [Loop.IsSettled].
+var ErrUnchanged = errors.New("no document has changed")
+
 // Finish waits for a committed change, and reports that it is ready.
 type Finish func(context.Context) error
 
@@ -48,6 +52,8 @@ type Loop struct {
 	Idle func(context.Context)
 	// Survivor names what keeps running after a failure.
 	Survivor string
+	// KeepsData says that the data survives a restart of the command.
+	KeepsData bool
 
 	// root is that of the last project that opened; watched and reads are its known sources.
 	root     string
@@ -56,6 +62,8 @@ type Loop struct {
 	snapshot *watch.Snapshot
 	// saved are the files whose change has interrupted a commit.
 	saved []string
+	// isSettled says that the last apply has succeeded and become ready.
+	isSettled bool
 	// endCommit releases the context of the last commit.
 	endCommit context.CancelFunc
 }
@@ -136,40 +144,70 @@ func (l *Loop) InterruptOnSave(ctx context.Context) (_ context.Context, stop fun
 	}
 }
 
+// LoadFirst calls load, which builds and renders the project. If that fails after TakeSnapshot,
+// it tries again after each save. It returns the project that has loaded.
+func (l *Loop) LoadFirst(ctx context.Context, p *project.Project, load func(*project.Project) error) (*project.Project, error) {
+	err := load(p)
+	for err != nil && l.snapshot != nil && ctx.Err() == nil && !errors.As(err, new(terminal.UsageError)) {
+		diag.Print(l.UI.Err, err)
+		l.UI.Step("failed", "nothing runs yet; fix the error and save again")
+		l.UI.Step("watching", "%s", l.root)
+
+		changed := l.snapshot.Wait(ctx)
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		p, err = l.openSave(ctx, changed)
+		if err == nil {
+			err = load(p)
+		}
+	}
+	return p, err
+}
+
+// IsSettled reports whether the last apply has succeeded and become ready. Only then may Apply
+// skip a save that changes nothing.
+func (l *Loop) IsSettled() bool { return l.isSettled }
+
 // Run takes the results of the first apply, and then applies each save until ctx ends.
 func (l *Loop) Run(ctx context.Context, finish Finish, err error) {
 	for {
 		changed := l.saved
 		l.saved = nil
 		if changed == nil {
-			l.reportFailure(ctx, err)
-			changed = l.waitForSave(ctx, finish)
+			changed = l.waitForSave(ctx, finish, err)
+		} else {
+			l.isSettled = false
 		}
 		if ctx.Err() != nil {
 			return
 		}
 
-		name := locate.From(filepath.Dir(changed[0]))(diag.Position{File: filepath.Base(changed[0])}).File
-		if len(changed) > 1 {
-			name += fmt.Sprintf(" and %d more", len(changed)-1)
-		}
-		l.UI.Step("changed", "%s", terminal.Sanitize(name))
-		l.reads = append(l.reads, changed...) // a failed render does not say what it read
-
-		finish, err = l.applySave(ctx)
+		finish, err = l.applySave(ctx, changed)
 	}
 }
 
-func (l *Loop) reportFailure(ctx context.Context, err error) {
-	if err != nil && ctx.Err() == nil {
-		diag.Print(l.UI.Err, err)
-		l.UI.Step("failed", "the %s keeps running; fix the error and save again", l.Survivor)
-	}
+// NeedsConsent reports whether a plan was refused because it replaces or deletes objects, which
+// only a flag allows.
+func NeedsConsent(err error) bool {
+	return slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool { return d.Code == "REPLACE" || d.Code == "DELETES" })
 }
 
-// waitForSave calls finish, unless it is nil, and then Idle. A save interrupts both, since it
-// may be the fix for a rollout that never finishes.
-func (l *Loop) waitForSave(ctx context.Context, finish Finish) []string {
+func (l *Loop) suggestRemedy(err error) string {
+	if !NeedsConsent(err) {
+		return "fix the error and save again"
+	}
+
+	const remedy = "undo the edit, or restart 'writ up' with the flag that the error names"
+	if l.KeepsData {
+		return remedy + "; the data survives the restart"
+	}
+	return remedy + "; the restart loses all data"
+}
+
+// waitForSave reports the outcome of an apply and then calls Idle. A save interrupts both, since
+// it may be the fix for a rollout that never finishes.
+func (l *Loop) waitForSave(ctx context.Context, finish Finish, err error) []string {
 	idle, cancel := context.WithCancel(ctx)
 	saved := make(chan []string, 1)
 	go func() {
@@ -177,13 +215,10 @@ func (l *Loop) waitForSave(ctx context.Context, finish Finish) []string {
 		saved <- l.snapshot.Wait(idle)
 	}()
 
-	if finish != nil {
-		if err := finish(idle); err != nil && idle.Err() == nil {
-			diag.Print(l.UI.Err, err)
-		}
-	}
-	if idle.Err() == nil {
-		l.UI.Step("watching", "%s", l.root)
+	if errors.Is(err, ErrUnchanged) {
+		l.UI.Step("unchanged", "%v", err)
+	} else {
+		l.isSettled = l.reportOutcome(idle, finish, err)
 	}
 	if l.Idle != nil {
 		l.Idle(idle)
@@ -191,7 +226,42 @@ func (l *Loop) waitForSave(ctx context.Context, finish Finish) []string {
 	return <-saved
 }
 
-func (l *Loop) applySave(ctx context.Context) (Finish, error) {
+// reportOutcome prints the error of an apply, or calls finish unless it is nil.
+func (l *Loop) reportOutcome(ctx context.Context, finish Finish, err error) (isReady bool) {
+	if err != nil && ctx.Err() == nil {
+		diag.Print(l.UI.Err, err)
+		l.UI.Step("failed", "the %s keeps running; %s", l.Survivor, l.suggestRemedy(err))
+	}
+	if finish != nil {
+		err = finish(ctx)
+		if err != nil && ctx.Err() == nil {
+			diag.Print(l.UI.Err, err)
+		}
+	}
+
+	if ctx.Err() == nil {
+		l.UI.Step("watching", "%s", l.root)
+	}
+	return err == nil
+}
+
+func (l *Loop) applySave(ctx context.Context, changed []string) (Finish, error) {
+	p, err := l.openSave(ctx, changed)
+	if err != nil {
+		return nil, err
+	}
+	return l.Apply(ctx, p)
+}
+
+// openSave names the changed files, opens the project again and records its sources.
+func (l *Loop) openSave(ctx context.Context, changed []string) (*project.Project, error) {
+	name := locate.From(filepath.Dir(changed[0]))(diag.Position{File: filepath.Base(changed[0])}).File
+	if len(changed) > 1 {
+		name += fmt.Sprintf(" and %d more", len(changed)-1)
+	}
+	l.UI.Step("changed", "%s", terminal.Sanitize(name))
+	l.reads = append(l.reads, changed...) // a failed render does not say what it read
+
 	p, err := project.Open(l.Config)
 	if err != nil {
 		l.refreshSnapshot()
@@ -199,5 +269,5 @@ func (l *Loop) applySave(ctx context.Context) (Finish, error) {
 	}
 
 	l.TakeSnapshot(ctx, p)
-	return l.Apply(ctx, p)
+	return p, nil
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/admin/identity"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy/gitops"
+	"github.com/writ-dev/writ/cmd/writ/internal/dev/devloop"
 	"github.com/writ-dev/writ/lang/confine"
 	"github.com/writ-dev/writ/nodeagent"
 )
@@ -30,6 +31,8 @@ const agentStopTimeout = nodeagent.LongestStopGrace + 15*time.Second
 // cluster is one server and one node agent in this process.
 type cluster struct {
 	client *client.Client
+	// earlierEvents were recorded before the node agent started.
+	earlierEvents devloop.EventVersions
 	// stops are called in reverse order, so that pods end before the server.
 	stops []func() error
 }
@@ -91,6 +94,10 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 		return nil, err
 	}
 	c.stops = append(c.stops, func() error { c.client.Close(); return nil })
+	c.earlierEvents, err = devloop.ListEventVersions(ctx, c.client, "")
+	if err != nil {
+		return c, err
+	}
 	if o.restriction != nil {
 		return c, markPodsStopped(ctx, c.client, s.LocalNode(), o.restriction)
 	}

@@ -1,6 +1,7 @@
 package localcluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,9 +10,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/devloop"
@@ -133,7 +137,14 @@ func (o Options) suggestReset(err error) error {
 	return list
 }
 
-// isRefusedChange reports whether a commit needed consent to replace or delete objects.
-func isRefusedChange(err error) bool {
-	return slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool { return d.Code == "REPLACE" || d.Code == "DELETES" })
+// printRetainedClaims says how to delete the claims that a plan's removed instances leave in the kept data.
+func printRetainedClaims(ui *terminal.Printer, plan *apply.Plan) {
+	for _, c := range plan.Closures {
+		namespace, _, _ := strings.Cut(cmp.Or(c.Instance, c.Dependency), "/")
+		for _, o := range c.Released {
+			if o.Retained && o.Kind == api.PersistentVolumeClaim.Kind {
+				ui.Step("data", `%s stays; to delete it, declare its instance again with deletionPolicy: "delete" and then remove it, or delete all data with --reset`, o.Key(namespace))
+			}
+		}
+	}
 }

@@ -107,7 +107,11 @@ func runProject(ctx context.Context, ui *terminal.Printer, config project.Config
 	if o.Watch {
 		w.TakeSnapshot(ctx, p)
 	}
-	e, err := loadEnvironment(ctx, ui, p, o)
+	var e project.Environment
+	p, err = w.LoadFirst(ctx, p, func(p *project.Project) (err error) {
+		e, err = loadEnvironment(ctx, ui, p, o)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -123,6 +127,7 @@ func runProject(ctx context.Context, ui *terminal.Printer, config project.Config
 		o.yieldsPorts = true
 	}
 	w.options = o
+	w.KeepsData = o.Data != ""
 
 	begin := time.Now()
 	gctuning.Stay()
@@ -134,7 +139,7 @@ func runProject(ctx context.Context, ui *terminal.Printer, config project.Config
 	}
 	defer func() { err = errors.Join(err, cluster.stop()) }()
 	w.client = cluster.client
-	w.monitor.Client = cluster.client
+	w.monitor = devloop.Monitor{Client: cluster.client, Earlier: cluster.earlierEvents}
 	printCluster(ui, cluster.client, o, time.Since(begin))
 	defer runUntilStopped(ctx, "alert printer", time.Second, func(ctx context.Context) { followAlerts(ctx, ui, cluster.client) })()
 	if o.Observe {
@@ -283,6 +288,11 @@ func (w *watcher) commitEnvironment(ctx context.Context, p *project.Project, e p
 	if err != nil {
 		return nil, o.suggestReset(err)
 	}
+	if w.IsSettled() && !change.Plan.Asks() {
+		return nil, cmp.Or(w.updateRecord(ctx, change), devloop.ErrUnchanged)
+	}
+
+	ui.ReleaseSteps()
 	fmt.Fprintln(ui.Out)
 	change.Plan.Print(ui.Out, ui.Color)
 	fmt.Fprintln(ui.Out)
@@ -303,12 +313,15 @@ func (w *watcher) commitEnvironment(ctx context.Context, p *project.Project, e p
 	}
 	w.monitor.Change = change
 	if _, err := change.Commit(ctx, deploy.Options{Timeout: o.Timeout, FailsOnCrashLoop: o.Command != nil}, consent); err != nil {
-		if isRefusedChange(err) {
+		if devloop.NeedsConsent(err) {
 			err = o.suggestReset(err)
 		}
 		return nil, err
 	}
 	ui.Step("applied", "revision %d, one transaction", change.Revision())
+	if o.Data != "" {
+		printRetainedClaims(ui, change.Plan)
+	}
 	return change, nil
 }
 

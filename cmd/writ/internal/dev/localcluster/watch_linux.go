@@ -2,6 +2,7 @@ package localcluster
 
 import (
 	"context"
+	"errors"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -76,9 +77,15 @@ func (w *watcher) printAddresses(ctx context.Context, b *render.Bundle) ([]publi
 	return addresses, err
 }
 
+// routineSteps are printed by every load, so they are omitted for a save that changes nothing.
+var routineSteps = []string{"env", "image", "note", "render", "changed", "selected", "left out"}
+
 // applySave builds, renders, plans and commits. Nobody confirms the plan, so a
 // half-edited file must not get past the deletion limit.
 func (w *watcher) applySave(ctx context.Context, p *project.Project) (devloop.Finish, error) {
+	w.UI.HoldSteps(routineSteps)
+	defer w.UI.ReleaseSteps()
+
 	e, err := loadEnvironment(ctx, w.UI, p, w.options)
 	if err != nil {
 		return nil, err
@@ -86,9 +93,25 @@ func (w *watcher) applySave(ctx context.Context, p *project.Project) (devloop.Fi
 
 	w.TrackReads(e.Bundle)
 	change, err := w.commitEnvironment(ctx, p, e, apply.Consent{MaxDeletes: w.options.MaxDeletes})
+	if errors.Is(err, devloop.ErrUnchanged) {
+		w.UI.DropSteps()
+		w.page.SetProject(p, e)
+	}
 	if err != nil {
 		return nil, err
 	}
 	w.page.SetProject(p, e)
 	return w.awaitChange(change, e.Bundle), nil
+}
+
+// updateRecord commits a change of no object, without output. The record still changes if lines
+// have moved, because the fixes for refused connections take their positions from it.
+func (w *watcher) updateRecord(ctx context.Context, change *deploy.Change) error {
+	if change.Plan.Record == nil {
+		return nil
+	}
+	if _, err := change.Commit(ctx, deploy.Options{Timeout: w.options.Timeout, NoWait: true}, apply.Consent{}); err != nil {
+		return err
+	}
+	return change.Finish(ctx)
 }
