@@ -155,7 +155,8 @@ func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	if st.Details != nil && st.Details.RetryAfterSeconds > 0 {
 		w.Header().Set("Retry-After", strconv.Itoa(int(st.Details.RetryAfterSeconds)))
 	}
-	if st.Code >= 500 {
+	hasClientLeft := errors.Is(r.Context().Err(), context.Canceled)
+	if st.Code >= 500 && !hasClientLeft {
 		s.o.Logger.Warn("request failed", "method", r.Method, "path", r.URL.Path, "error", st.Message)
 	}
 	b, merr := object.Marshal(st)

@@ -22,7 +22,7 @@ var kubectlCommands = map[string]string{
 	"wait":      "'writ apply' waits for readiness; for other conditions, use 'kubectl wait'",
 	"create":    editSource, "edit": editSource, "patch": editSource, "replace": editSource, "set": editSource,
 	"scale": editSource, "autoscale": editSource, "expose": editSource, "label": editSource, "annotate": editSource,
-	"restart":      "a change of a workload's source, files or variables restarts it; otherwise use 'writ exec WORKLOAD -- kill 1', or start 'writ up' again",
+	"restart":      "a change of a workload's source, files or variables restarts it; to restart everything, stop 'writ up' and start it again",
 	"down":         "stop 'writ up' with Ctrl-C; 'writ up --delete-data' deletes its data",
 	"ps":           "use 'writ get pods'",
 	"cluster-info": "use 'writ status'",

@@ -30,8 +30,14 @@ func (s *session) tryInstance(ctx context.Context, server object.Object) (isDone
 	}
 
 	isDeclared, err := site.HasInstance(s.Target)
-	if err != nil || !isDeclared {
-		return err != nil, err
+	if err != nil {
+		return true, err
+	}
+	if !isDeclared {
+		if !server.IsZero() {
+			s.ui.Step("note", "the project does not declare the instance %s, so the command runs in the pod of its server", s.Target)
+		}
+		return false, nil
 	}
 	if s.Local || s.Container != "" {
 		return true, terminal.Usagef("%s is an instance, for which --local and --container have no meaning; name a workload that uses it", s.Target)
