@@ -73,7 +73,9 @@ func (a *agent) countExternal(g *api.GrantSpec) []api.AccessCount {
 
 			c.Via, c.Declared = destination, false
 			for host, traffic := range hosts {
-				c.Target, c.Connections, c.Bytes = host, traffic.Connections, traffic.Bytes
+				c.Target = host
+				c.Connections = traffic.Connections
+				c.Bytes = traffic.Bytes
 				out = append(out, c)
 			}
 		}

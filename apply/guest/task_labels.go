@@ -18,6 +18,7 @@ import (
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
@@ -36,41 +37,24 @@ type neighbours struct {
 func readNeighbours(ctx context.Context, c *client.Client, namespace string, warn func(string)) (neighbours, error) {
 	n := neighbours{policyKeys: map[string]bool{}}
 
-	policies, err := listDecoded[networkingv1.NetworkPolicy](ctx, c, api.NetworkPolicy, namespace, func(o object.Object) bool { return !lower.IsPolicy(o) })
+	policies, err := controller.List[networkingv1.NetworkPolicy](ctx, c, api.NetworkPolicy, namespace)
 	if apierrors.IsForbidden(err) {
 		warn("you may not list NetworkPolicies, so the new pod lacks any access that your own policies give by the labels of the workload's selector")
 	} else if err != nil {
 		return n, err
 	}
 	for _, p := range policies {
-		n.addPolicyKeys(p)
+		if !lower.HasReleaseLabel(p.Labels) {
+			n.addPolicyKeys(p)
+		}
 	}
 
-	n.services, err = listDecoded[corev1.Service](ctx, c, api.Service, namespace, func(object.Object) bool { return true })
+	n.services, err = controller.List[corev1.Service](ctx, c, api.Service, namespace)
 	n.areServicesUnknown = apierrors.IsForbidden(err)
 	if n.areServicesUnknown {
 		return n, nil
 	}
 	return n, err
-}
-
-func listDecoded[T any](ctx context.Context, c *client.Client, kind api.Kind, namespace string, isWanted func(object.Object) bool) (items []*T, _ error) {
-	list, err := c.List(ctx, kind, api.ListOptions{Namespace: namespace})
-	if err != nil {
-		return nil, err
-	}
-
-	for _, o := range list.Items {
-		if !isWanted(o) {
-			continue
-		}
-		item, err := api.Decode[T](o)
-		if err != nil {
-			return nil, err
-		}
-		items = append(items, item)
-	}
-	return items, nil
 }
 
 func (n neighbours) addPolicyKeys(p *networkingv1.NetworkPolicy) {

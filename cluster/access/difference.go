@@ -109,7 +109,8 @@ func (s Snapshot) Subtract(other Snapshot) (differences []Difference) {
 	wide := map[route][]Connection{}
 	for _, c := range other.Connections {
 		id := c.identify()
-		if c.Verdict == Allow && (c.Admitted || c.OpenedBy != "" || c.External != "" || c.Declared == api.AnyPort) && !other.lacksConsumer(c, s) {
+		mayCoverOthers := c.Admitted || c.OpenedBy != "" || c.External != "" || c.Declared == api.AnyPort
+		if c.Verdict == Allow && mayCoverOthers && !other.lacksConsumer(c, s) {
 			wide[c.findScope()] = append(wide[c.findScope()], c)
 		}
 		// A declaration may wait for its consumer, and takes effect when that appears.

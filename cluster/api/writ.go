@@ -354,7 +354,7 @@ type GrantPort struct {
 	Name string `json:"name,omitempty"`
 	// Protocol is the protocol of the Service port, such as TCP or UDP.
 	Protocol string `json:"protocol"`
-	// Port is the Service port number. It is 0 for every port, as is that of each endpoint.
+	// Port is the Service port number. For every port it is 0, and so is each endpoint's port.
 	Port int32 `json:"port"`
 	// Endpoints lists the addresses and target ports of the Service's ready pods.
 	Endpoints []GrantEndpoint `json:"endpoints,omitempty"`

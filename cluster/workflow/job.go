@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/envvar"
 )
 
 // buildJob returns a suspended Job that acts for the CronJob c.
@@ -33,7 +34,7 @@ func buildJob(c *batchv1.CronJob, workflow, name string, params map[string]strin
 	var env []corev1.EnvVar
 	for _, name := range slices.Sorted(maps.Keys(params)) {
 		// Unescaped, $(VAR) in a value would read other variables, Secrets among them.
-		env = append(env, corev1.EnvVar{Name: name, Value: strings.ReplaceAll(params[name], "$", "$$")})
+		env = append(env, corev1.EnvVar{Name: name, Value: envvar.Escape(params[name])})
 	}
 	isParam := func(v corev1.EnvVar) bool { _, ok := params[v.Name]; return ok }
 	for _, containers := range [][]corev1.Container{job.Spec.Template.Spec.InitContainers, job.Spec.Template.Spec.Containers} {

@@ -178,8 +178,11 @@ func leadsTo(outlook *access.Outlook, service *corev1.Service, p corev1.ServiceP
 
 // IsPolicy reports whether o is a generated policy.
 func IsPolicy(o object.Object) bool {
-	return !o.IsZero() && (api.NetworkPolicy.Is(o) || CiliumPolicyKind.Is(o)) && o.Meta().Labels[labelRelease] != ""
+	return !o.IsZero() && (api.NetworkPolicy.Is(o) || CiliumPolicyKind.Is(o)) && HasReleaseLabel(o.Meta().Labels)
 }
+
+// HasReleaseLabel reports whether the labels of a policy mark it as generated.
+func HasReleaseLabel(policyLabels map[string]string) bool { return policyLabels[labelRelease] != "" }
 
 // IsDefaultPolicy reports whether o is the policy that isolates a release's pods in a namespace.
 func IsDefaultPolicy(o object.Object) bool {

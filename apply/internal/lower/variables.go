@@ -9,6 +9,7 @@ import (
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/binding"
+	"github.com/writ-dev/writ/cluster/envvar"
 )
 
 // setVariables puts a Dependency's variables before each container's own, which may refer
@@ -62,7 +63,7 @@ func buildVariables(d *api.Dependency, variables map[string]binding.Value, secre
 		var text strings.Builder
 		for _, part := range variables[name] {
 			if part.Key == "" {
-				text.WriteString(strings.ReplaceAll(part.Text, "$", "$$"))
+				text.WriteString(envvar.Escape(part.Text))
 				continue
 			}
 

@@ -33,6 +33,17 @@ func (c *cluster) bindInstance() {
 	c.awaitInstance("db", "db")
 }
 
+// awaitBoundConditions returns the conditions of Dependency d/db once it is bound.
+func (c *cluster) awaitBoundConditions() []metav1.Condition {
+	c.t.Helper()
+	var conditions []metav1.Condition
+	c.until("the status of the bound Dependency", func() bool {
+		conditions = decode[api.Dependency](c.t, c.get(api.DependencyKind.Key("d", "db"))).Status.Conditions
+		return len(conditions) > 0 && conditions[0].Reason != access.ReasonNotBound
+	})
+	return conditions
+}
+
 func TestNewPodsWaitForInstanceWhileOldPodsServe(t *testing.T) {
 	c := newClassCluster(t)
 	old := c.startServing("old")
@@ -61,11 +72,7 @@ func TestPodsOfEarlierSelectorAreNotRestarted(t *testing.T) {
 	}
 
 	c.bindInstance()
-	var conditions []metav1.Condition
-	c.until("the status of the bound Dependency", func() bool {
-		conditions = decode[api.Dependency](t, c.get(api.DependencyKind.Key("d", "db"))).Status.Conditions
-		return len(conditions) > 0 && conditions[0].Reason != access.ReasonNotBound
-	})
+	conditions := c.awaitBoundConditions()
 	if found := meta.FindStatusCondition(conditions, api.ConditionRestarting); found != nil {
 		t.Errorf("the Dependency waits for a restart that no controller can make: %s", found.Message)
 	}
@@ -83,11 +90,7 @@ func TestTaskDoesNotRestartItsWorkload(t *testing.T) {
 	c.until("the start of the task", func() bool { return c.isGranted(api.Pod.Key("d", "task")) })
 
 	c.bindInstance()
-	var conditions []metav1.Condition
-	c.until("the status of the bound Dependency", func() bool {
-		conditions = decode[api.Dependency](t, c.get(api.DependencyKind.Key("d", "db"))).Status.Conditions
-		return len(conditions) > 0 && conditions[0].Reason != access.ReasonNotBound
-	})
+	conditions := c.awaitBoundConditions()
 	if found := meta.FindStatusCondition(conditions, api.ConditionRestarting); found != nil {
 		t.Errorf("the Dependency waits for a pod that no restart replaces: %s", found.Message)
 	}

@@ -18,7 +18,7 @@ func (a *app) logsCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "logs [NAME | KIND/NAME]",
 		Short: "Print the logs of a project, a workload or a pod",
-		Long: `Print the current logs of existing pods. NAME is that of a pod or a workload. Without it, print
+		Long: `Print the current logs of existing pods. NAME names a pod or a workload. Without it, print
 the logs of all workloads of the project, including its hooks and provisioned instances, or
 outside a project those of the namespace.
 

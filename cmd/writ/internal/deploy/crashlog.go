@@ -73,7 +73,7 @@ func (p *crashPrinter) skipHistory(ctx context.Context, namespace string, change
 }
 
 // printNew prints the crashes of a pod that have not been handled. It returns the workload and
-// the status of a container that has crashed anew, if there is one.
+// the status of a container that has a new crash, if there is one.
 func (p *crashPrinter) printNew(ctx context.Context, pod *corev1.Pod) (workload object.Key, crashed *corev1.ContainerStatus) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -125,8 +125,8 @@ func narrowPorts(service string, used []string) (references []string, _ error) {
 	return slices.Compact(references), nil
 }
 
-// narrowHosts names the hosts that were reached, or else only the ports. counts are those of the
-// consumer, which nodes forget, and total is the number of connections that they never forget.
+// narrowHosts names the hosts that were reached, or else only the ports. counts has the consumer's
+// traffic, which nodes forget, and total is the number of connections that they never forget.
 func narrowHosts(target *api.ExternalTarget, counts []api.AccessCount, total uint64) ([]string, error) {
 	destinations := target.Destinations()
 	hosts, ports := map[string][]int{}, []int(nil)

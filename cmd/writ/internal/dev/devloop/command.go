@@ -139,7 +139,9 @@ func (c *Command) Execute(variables []string) (code int, _ error) {
 	})
 	cmd := exec.Command(c.args[0], c.args[1:]...)
 	cmd.Env = append(inherited, variables...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	cmd.Stdin = os.Stdin
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
 	if err := cmd.Start(); err != nil {
 		fmt.Fprintf(c.ui.Err, "error: start the command: %v\n", err)
 		return exitCannotRun, nil

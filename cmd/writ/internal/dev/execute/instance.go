@@ -10,6 +10,7 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy/transfer"
+	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
 )
 
 // isOfInstance reports whether a Blueprint has made a workload, on either target.
@@ -26,7 +27,7 @@ func (s *session) tryInstance(ctx context.Context, server object.Object) (isDone
 		return false, nil // the name is probably a typo, and the caller lists the workloads
 	}
 	if err != nil {
-		return true, fmt.Errorf("the client of instance %s needs the project; to enter the server's own pod, name %s: %w", s.Target, formatWorkload(server), err)
+		return true, fmt.Errorf("the client of instance %s needs the project; to enter the server's own pod, name %s: %w", s.Target, inspect.FormatWorkload(server.Key()), err)
 	}
 
 	isDeclared, err := site.HasInstance(s.Target)

@@ -28,12 +28,7 @@ func (s *session) runLocally(ctx context.Context, named object.Object) error {
 	if err != nil {
 		return err
 	}
-	workload, err := s.findIdentity(ctx, named)
-	if err != nil {
-		return err
-	}
-	template, _ := api.PodTemplate(workload)
-	container, err := s.chooseContainer(template.Annotations, &template.Spec)
+	workload, container, err := s.findTemplateContainer(ctx, named)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/forward"
 )
@@ -91,7 +92,7 @@ func (s *session) listServicePorts(ctx context.Context, d *api.Dependency, varia
 		return nil, []string{"it is not known which instance it uses"}
 	}
 
-	service, err := getDecoded[corev1.Service](ctx, s.cluster.Direct, api.Service.Key(cmp.Or(target.Namespace, d.Namespace), target.Name))
+	service, err := controller.Get[corev1.Service](ctx, s.cluster.Direct, api.Service.Key(cmp.Or(target.Namespace, d.Namespace), target.Name))
 	if err != nil {
 		return nil, []string{err.Error()}
 	}

@@ -13,7 +13,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
 	"github.com/writ-dev/writ/nodeagent/pod"
 )
 
@@ -43,12 +45,12 @@ func (s *session) readSettings(ctx context.Context, workload object.Object, cont
 	variables, err := pod.Variables{
 		Pod: buildLocalPod(workload, template, len(bound.Bindings) > 0), Container: container, Bound: bound.Variables,
 		ConfigMap: func(ctx context.Context, name string) (*corev1.ConfigMap, error) {
-			return getDecoded[corev1.ConfigMap](ctx, s.cluster.Direct, api.ConfigMap.Key(s.Namespace, name))
+			return controller.Get[corev1.ConfigMap](ctx, s.cluster.Direct, api.ConfigMap.Key(s.Namespace, name))
 		},
 		Secret: s.getSecret,
 	}.Resolve(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("read the variables of %s: %w", formatWorkload(workload), err)
+		return nil, fmt.Errorf("read the variables of %s: %w", inspect.FormatWorkload(workload.Key()), err)
 	}
 
 	result := &settings{variables: variables, bindings: map[string]map[string]string{}}
@@ -69,7 +71,7 @@ func (s *session) readBindings(ctx context.Context, workload object.Object) (api
 	bound, err := s.cluster.Direct.WorkloadBindings(ctx, s.Namespace, api.WorkloadReference{Kind: workload.Kind(), Name: workload.Name()})
 	switch {
 	case apierrors.IsNotFound(err):
-		return bound, fmt.Errorf("read the bindings of %s: %w; if the workload exists, upgrade the servers", formatWorkload(workload), err)
+		return bound, fmt.Errorf("read the bindings of %s: %w; if the workload exists, upgrade the servers", inspect.FormatWorkload(workload.Key()), err)
 	case err == nil && bound.Incomplete != "":
 		return bound, fmt.Errorf("%s; try again when 'writ get dependencies' shows it as ready", bound.Incomplete)
 	}
@@ -138,13 +140,5 @@ func listItems(source corev1.SecretProjection, secret *corev1.Secret) (items []c
 }
 
 func (s *session) getSecret(ctx context.Context, name string) (*corev1.Secret, error) {
-	return getDecoded[corev1.Secret](ctx, s.cluster.Direct, api.Secret.Key(s.Namespace, name))
-}
-
-func getDecoded[T any](ctx context.Context, c api.Client, k object.Key) (*T, error) {
-	o, err := c.Get(ctx, k)
-	if err != nil {
-		return nil, err
-	}
-	return api.Decode[T](o)
+	return controller.Get[corev1.Secret](ctx, s.cluster.Direct, api.Secret.Key(s.Namespace, name))
 }

@@ -54,7 +54,7 @@ func (s *session) runInRunningPod(ctx context.Context, workload object.Object) e
 func (s *session) findRunningPod(ctx context.Context, workload object.Object) (pod, container string, _ error) {
 	hint := fmt.Sprintf("to run the command in a new pod, use 'writ exec %s --new'", s.Target)
 
-	pods, err := inspect.FindPods(ctx, s.cluster.Direct, s.Namespace, formatWorkload(workload))
+	pods, err := inspect.FindPods(ctx, s.cluster.Direct, s.Namespace, inspect.FormatWorkload(workload.Key()))
 	if err != nil && !errors.Is(err, inspect.ErrNoPods) {
 		return "", "", err
 	}
@@ -65,7 +65,7 @@ func (s *session) findRunningPod(ctx context.Context, workload object.Object) (p
 		return cmp.Or(rankReadiness(a)-rankReadiness(b), b.CreationTimestamp.Compare(a.CreationTimestamp.Time))
 	})
 
-	problem := fmt.Errorf("%s has no running pod; %s", formatWorkload(workload), hint)
+	problem := fmt.Errorf("%s has no running pod; %s", inspect.FormatWorkload(workload.Key()), hint)
 	for _, p := range pods {
 		c, err := s.chooseContainer(p.Annotations, &p.Spec)
 		if err != nil {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/apply/guest"
-	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/envvar"
 	"github.com/writ-dev/writ/cluster/object"
@@ -26,12 +25,7 @@ const cleanupTimeout = time.Minute
 var idleCommand = []string{"sleep", "2147483647"}
 
 func (s *session) runInNewPod(ctx context.Context, named object.Object) error {
-	workload, err := s.findIdentity(ctx, named)
-	if err != nil {
-		return err
-	}
-	template, _ := api.PodTemplate(workload)
-	container, err := s.chooseContainer(template.Annotations, &template.Spec)
+	workload, container, err := s.findTemplateContainer(ctx, named)
 	if err != nil {
 		return err
 	}

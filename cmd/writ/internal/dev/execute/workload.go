@@ -69,7 +69,17 @@ func (s *session) listNamespaces(ctx context.Context) ([]string, error) {
 	return release.Namespaces, nil
 }
 
-func formatWorkload(o object.Object) string { return strings.ToLower(o.Kind()) + "/" + o.Name() }
+// findTemplateContainer returns the workload that an object acts for, and the chosen container of its template.
+func (s *session) findTemplateContainer(ctx context.Context, named object.Object) (object.Object, *corev1.Container, error) {
+	workload, err := s.findIdentity(ctx, named)
+	if err != nil {
+		return workload, nil, err
+	}
+
+	template, _ := api.PodTemplate(workload)
+	container, err := s.chooseContainer(template.Annotations, &template.Spec)
+	return workload, container, err
+}
 
 // findIdentity returns the workload that an object acts for, such as the Deployment of a pod.
 func (s *session) findIdentity(ctx context.Context, o object.Object) (object.Object, error) {
@@ -91,7 +101,7 @@ func (s *session) findIdentity(ctx context.Context, o object.Object) (object.Obj
 	}
 
 	if template, _ := api.PodTemplate(o); template == nil {
-		return o, fmt.Errorf("%s is not a workload; name one, such as a Deployment", formatWorkload(o))
+		return o, fmt.Errorf("%s is not a workload; name one, such as a Deployment", inspect.FormatWorkload(o.Key()))
 	}
 	return o, nil
 }

@@ -55,7 +55,7 @@ type AgentOptions struct {
 	waiting  func(error)
 	// historyDir is that of nodeagent.Options.
 	historyDir string
-	// ports and yieldsPorts are those of nodeagent.Options. Only writ up sets them.
+	// ports and yieldsPorts are passed to nodeagent.Options. Only writ up sets them.
 	ports       *published.PortMemory
 	yieldsPorts bool
 }

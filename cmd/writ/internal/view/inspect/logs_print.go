@@ -106,7 +106,9 @@ func (p *logPrinter) printTarget(ctx context.Context, q api.LogQuery) error {
 		return err
 	}
 
-	q.Namespace, q.Kind, q.Name = r.Namespace, kind.Kind, name
+	q.Namespace = r.Namespace
+	q.Kind = kind.Kind
+	q.Name = name
 	if r.WithDependencies {
 		p.dependencies, p.notes = listDependencyQueries(ctx, c, q)
 	}

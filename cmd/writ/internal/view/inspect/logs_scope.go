@@ -84,7 +84,7 @@ func resolveName(ctx context.Context, c api.Client, r *LogRequest) (unknown, _ e
 		return nil, err
 	}
 	r.Namespace = o.Namespace()
-	r.Target = formatWorkload(o.Key())
+	r.Target = FormatWorkload(o.Key())
 	return nil, nil
 }
 
@@ -169,11 +169,13 @@ func (p *logPrinter) searchWorkloads(ctx context.Context, q api.LogQuery, worklo
 	found := api.LogCollector{Query: api.LogQuery{Since: q.Since}}
 	q.InitContainers = true
 	for _, k := range workloads {
-		q.Namespace, q.Kind, q.Name = k.Namespace, k.Kind, k.Name
+		q.Namespace = k.Namespace
+		q.Kind = k.Kind
+		q.Name = k.Name
 		result, err := SearchLogs(ctx, p.client, q)
 		found.Merge(result)
 		if err != nil && !errors.Is(err, ErrNoPods) {
-			found.Note(api.NoteMissingLogs(q.Since, "logs of %s are missing: %v", formatWorkload(k), err))
+			found.Note(api.NoteMissingLogs(q.Since, "logs of %s are missing: %v", FormatWorkload(k), err))
 		}
 	}
 	return p.printResult(found.Result())

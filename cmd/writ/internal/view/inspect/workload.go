@@ -87,12 +87,13 @@ func listWorkloads(ctx context.Context, c api.Client, namespace string) (keys []
 	return keys, nil
 }
 
-func formatWorkload(k object.Key) string { return strings.ToLower(k.Kind) + "/" + k.Name }
+// FormatWorkload returns the KIND/NAME that FindWorkload accepts.
+func FormatWorkload(k object.Key) string { return strings.ToLower(k.Kind) + "/" + k.Name }
 
 func formatWorkloads(keys []object.Key) string {
 	var targets []string
 	for _, k := range keys {
-		targets = append(targets, formatWorkload(k))
+		targets = append(targets, FormatWorkload(k))
 	}
 	return strings.Join(targets, ", ")
 }
