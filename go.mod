@@ -90,6 +90,7 @@ require (
 	github.com/tg123/go-htpasswd v1.2.5
 	github.com/tliron/glsp v0.2.2
 	github.com/valyala/fasttemplate v1.2.2
+	k8s.io/pod-security-admission v0.37.2
 )
 
 require (
@@ -104,6 +105,7 @@ require (
 	github.com/spf13/cast v1.7.0 // indirect
 	github.com/valyala/bytebufferpool v1.0.0 // indirect
 	go.shabbyrobe.org/gocovmerge v0.0.0-20230507111327-fa4f82cfbf4d // indirect
+	k8s.io/component-base v0.37.2 // indirect
 )
 
 require (

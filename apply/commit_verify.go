@@ -58,6 +58,9 @@ func (cm *commit) verify(ctx context.Context) error {
 			}
 		}
 	}
+	if err := cm.verifyNeeds(ctx); err != nil {
+		return err
+	}
 	if err := cm.verifyAccess(ctx); err != nil {
 		return err
 	}

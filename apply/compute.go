@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"github.com/writ-dev/writ/apply/internal/canaryplan"
+	"github.com/writ-dev/writ/apply/internal/facts"
 	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/request"
@@ -81,6 +82,8 @@ type Options struct {
 	// Defaulted includes defaulted fields in [Plan.Drift]. Otherwise they are only
 	// counted.
 	Defaulted bool
+	// AllWarnings leaves [Plan.RepeatedWarnings] empty, so that every warning is printed.
+	AllWarnings bool
 	// IgnoreFields lists fields to ignore in addition to those in the documents'
 	// [api.AnnotationIgnoreFields].
 	IgnoreFields []IgnoreRule
@@ -179,6 +182,7 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 	}
 	p := newPlanner(c, kinds, b, o)
 	p.release, p.given, p.warnings = r, given, r.Warnings
+	p.openFacts(ctx, p.findStatedFacts())
 	if p.cluster, err = clusterID(ctx, c); err != nil {
 		return nil, err
 	}
@@ -310,7 +314,10 @@ type planner struct {
 	release  *record.Release
 	sealer   secret.Sealer
 	items    []*item
+	facts    *facts.Set
 	warnings []string
+	// standing are the warnings that last until the documents or the cluster change.
+	standing []string
 	revision uint64
 	cluster  string
 	// given is the bundle as Compute received it.
@@ -461,6 +468,9 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := p.checkNeeds(); err != nil {
+		return nil, err
+	}
 	if err := p.backend.predictProblems(ctx, p); err != nil {
 		return nil, err
 	}
@@ -475,6 +485,9 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 	}
 	plan.MissingApprovals = p.planApprovals()
 	if plan.Record, err = p.buildRecord(plan); err != nil {
+		return nil, err
+	}
+	if err := p.recordNotes(plan); err != nil {
 		return nil, err
 	}
 	for _, h := range p.others {

@@ -59,7 +59,6 @@ func addSettings(o lower.Options, b *render.Bundle) lower.Options {
 // lowerDocuments replaces Writ's kinds for Kubernetes. The history records the
 // result, so a rollback has only its credentials to fill in.
 func (p *planner) lowerDocuments(ctx context.Context) error {
-	lists := map[object.Key]*api.List{}
 	documents, warnings, err := compileDocuments(p.bundle, lower.Options{
 		Release: cmp.Or(p.release.Spec.PodLabel, p.options.Release),
 		Synced:  p.options.Poll,
@@ -70,23 +69,10 @@ func (p *planner) lowerDocuments(ctx context.Context) error {
 			}
 			return request.Get(ctx, p.client, k)
 		},
-		List: func(kind api.Kind, namespace string) ([]object.Object, error) {
-			scope := kind.Key(namespace, "")
-			if lists[scope] == nil {
-				list, err := p.client.List(ctx, kind, api.ListOptions{Namespace: namespace})
-				if err != nil {
-					return nil, fmt.Errorf("read %s in %s: %w", kind.Resource, namespace, err)
-				}
-				lists[scope] = list
-			}
-			return lists[scope].Items, nil
-		},
-		Serves: func(group, kind string) bool {
-			_, isServed, _ := p.kinds.live(ctx, object.Key{Group: group, Kind: kind})
-			return isServed
-		},
+		Facts:  p.facts,
+		Remind: p.warnOnce,
 	})
-	if err != nil {
+	if err := cmp.Or(p.facts.Err(), err); err != nil {
 		return err
 	}
 	documents, oldLogins, err := fillCredentials(ctx, p.client, documents, p.options.Rollback > 0)
@@ -94,7 +80,7 @@ func (p *planner) lowerDocuments(ctx context.Context) error {
 		return err
 	}
 	p.warnOfOldLogins(oldLogins)
-	p.warnings = append(p.warnings, warnings...)
+	p.warnOfStanding(warnings...)
 	if p.bundle, err = p.kinds.place(ctx, p.bundle.WithDocuments(documents), p.options.Namespace, Kube); err != nil {
 		return err
 	}

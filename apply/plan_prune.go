@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/order"
@@ -170,10 +171,4 @@ func (p *planner) keepNonEmpty(ctx context.Context) error {
 }
 
 // some names the first of many.
-func some(names []string) string {
-	const most = 3
-	if len(names) <= most {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-}
+func some(names []string) string { return display.ListSome(names) }

@@ -67,7 +67,8 @@ func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 	if _, post := plan.findHookPhases(); len(plan.ListHooks(post)) > 0 {
 		spec.PendingHooks, spec.Installing = string(post), p.installing
 	}
-	if !r.Object.IsZero() && !plan.Asks() && !r.IsIncomplete() && r.Damage == nil && r.Matches(spec, p.finished) {
+	isRecorded := !r.Object.IsZero() && r.Matches(spec, p.finished) && record.HasFacts(r.Object, p.facts.Stated)
+	if isRecorded && !plan.Asks() && !r.IsIncomplete() && r.Damage == nil {
 		return nil, nil
 	}
 	spec.Awaiting = p.awaited

@@ -3,11 +3,33 @@ package apply
 import (
 	"context"
 
+	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/warning"
 )
 
+// warnOfStanding adds warnings that every plan would repeat until the documents or the cluster change.
+func (p *planner) warnOfStanding(texts ...string) {
+	p.warnings = append(p.warnings, texts...)
+	p.standing = append(p.standing, texts...)
+}
+
+// recordNotes marks the standing warnings that the last apply has shown, and records them and
+// the stated facts for the next plan.
+func (p *planner) recordNotes(plan *Plan) (err error) {
+	if !p.options.AllWarnings {
+		plan.RepeatedWarnings = record.ListRepeated(p.release.Object, p.standing)
+	}
+
+	// Restored documents are not compiled again, so they lack some of the warnings.
+	restores := p.options.Rollback > 0 || p.options.repairs > 0
+	if plan.Record != nil && !restores {
+		plan.Record.Object, err = record.AddNotes(plan.Record.Object, p.facts.Stated, p.standing)
+	}
+	return err
+}
+
 func (p *planner) buildWarningInput() warning.Input {
-	in := warning.Input{Client: p.client, Provisioned: p.provisioned, Observe: p.options.Observe}
+	in := warning.Input{Client: p.client, Facts: p.facts, Provisioned: p.provisioned, Observe: p.options.Observe}
 	actions := map[Action]warning.Action{Create: warning.Create, Replace: warning.Create, Update: warning.Update, Delete: warning.Delete}
 
 	for _, it := range p.items {
@@ -17,8 +39,8 @@ func (p *planner) buildWarningInput() warning.Input {
 }
 
 // warnAboutUnsatisfied warns of the objects that Writ's cluster will accept but not run.
-func (p *planner) warnAboutUnsatisfied(ctx context.Context) error {
-	warnings, err := warning.CheckRunnable(ctx, p.buildWarningInput())
+func (p *planner) warnAboutUnsatisfied() error {
+	warnings, err := warning.CheckRunnable(p.buildWarningInput())
 	p.warnings = append(p.warnings, warnings...)
 	return err
 }

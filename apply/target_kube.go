@@ -49,10 +49,8 @@ func (kubeBackend) compareAccess(ctx context.Context, p *planner) (accessChange,
 	return p.compareCompiledAccess(ctx)
 }
 
-// predictProblems covers only monitoring: autoscalers and provisioners are unknown.
-func (kubeBackend) predictProblems(ctx context.Context, p *planner) error {
-	return p.warnAboutMonitoring(ctx)
-}
+// predictProblems does nothing: the cluster's autoscalers and provisioners are unknown.
+func (kubeBackend) predictProblems(context.Context, *planner) error { return nil }
 
 func (kubeBackend) verifyRollback(ctx context.Context, p *planner, changes []*item) error {
 	return p.verifyByMarks(ctx, changes)

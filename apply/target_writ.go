@@ -47,8 +47,8 @@ func (writBackend) compareAccess(ctx context.Context, p *planner) (accessChange,
 	return accessChange{opened: opened, closed: closed}, err
 }
 
-func (writBackend) predictProblems(ctx context.Context, p *planner) error {
-	return p.warnAboutUnsatisfied(ctx)
+func (writBackend) predictProblems(_ context.Context, p *planner) error {
+	return p.warnAboutUnsatisfied()
 }
 
 func (writBackend) verifyRollback(ctx context.Context, p *planner, changes []*item) error {

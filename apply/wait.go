@@ -185,9 +185,10 @@ func Look(ctx context.Context, c api.Client, objects []object.Key) ([]Progress, 
 }
 
 func (g Goal) convert(c api.Client) wait.Goal {
+	served := newKinds(c, nil)
 	return wait.Goal{
 		Done: g.Done, Gone: g.Gone, GoneUIDs: g.GoneUIDs, Expiring: g.Expiring, Since: g.Since, NotBefore: g.NotBefore, Approvals: g.Approvals,
-		NeedsCurrentInstances: g.NeedsCurrentInstances, Settle: g.Settle, FindKind: newKinds(c, nil).live,
+		NeedsCurrentInstances: g.NeedsCurrentInstances, Settle: g.Settle, FindKind: served.live, ListKinds: served.all,
 	}
 }
 

@@ -278,6 +278,7 @@ func Merge(targets []Target, bundles []*Bundle, definitions ...Document) (*Bundl
 	for i, b := range bundles {
 		c.docs = append(c.docs, b.Documents...)
 		out.Pins = append(out.Pins, b.Pins...)
+		out.Charts = append(out.Charts, b.Charts...)
 		out.Warnings = append(out.Warnings, b.Warnings...)
 		for name, value := range b.Inputs {
 			secret := slices.Contains(b.SecretInputs, name)

@@ -49,6 +49,7 @@ func (b *Bundle) AppendBinary(out []byte) ([]byte, error) {
 	out = appendBytes(out, warnings)
 	out = appendBytes(out, usage)
 	out = appendList(out, b.Deleted)
+	out = appendList(out, b.Charts)
 	out = binary.AppendUvarint(out, uint64(len(b.TankaEnvironments)))
 	for _, name := range b.TankaEnvironments {
 		out = appendBytes(out, name)
@@ -93,6 +94,7 @@ func ParseBinary(b []byte) (_ *Bundle, rest []byte, err error) {
 		return nil, nil, errBinary
 	}
 	out.Deleted = decodeList[DeletedObject](&d)
+	out.Charts = decodeList[RenderedChart](&d)
 	for n := d.count(); n > 0 && !d.bad; n-- {
 		out.TankaEnvironments = append(out.TankaEnvironments, d.text())
 	}
@@ -134,7 +136,7 @@ func appendFlag(out []byte, isSet bool) []byte {
 }
 
 // appendList appends a list that is usually empty.
-func appendList[T AddedItem | DeletedObject](out []byte, list []T) []byte {
+func appendList[T AddedItem | DeletedObject | RenderedChart](out []byte, list []T) []byte {
 	var text []byte
 	if len(list) > 0 {
 		text, _ = json.Marshal(list) // the items hold only strings and numbers
@@ -142,7 +144,7 @@ func appendList[T AddedItem | DeletedObject](out []byte, list []T) []byte {
 	return appendBytes(out, text)
 }
 
-func decodeList[T AddedItem | DeletedObject](d *binaryDecoder) []T {
+func decodeList[T AddedItem | DeletedObject | RenderedChart](d *binaryDecoder) []T {
 	text := d.bytes()
 	if len(text) == 0 {
 		return nil

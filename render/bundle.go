@@ -49,6 +49,8 @@ type Bundle struct {
 	Pins []ClusterPin
 	// TankaEnvironments names the inline environments of one program, selected or not.
 	TankaEnvironments []string
+	// Charts are the Helm charts among the programs.
+	Charts []RenderedChart
 	// SecretInputs name the Inputs that may reach a Secret: all those of a program
 	// that has one, unless AllOptions.ClassifyInputs has cleared them.
 	SecretInputs []string
@@ -66,6 +68,14 @@ type Bundle struct {
 	Edition Edition
 	// Split tells how a single CUE program was evaluated, if it could have been in parts.
 	Split *split.Summary
+}
+
+// RenderedChart says for which Kubernetes a chart was rendered.
+type RenderedChart struct {
+	// Name is the chart's directory or archive, or its name in its repository.
+	Name string
+	// KubeVersion is empty for Helm's default.
+	KubeVersion string
 }
 
 // WithDocuments returns a copy with documents that are derived from b's, in apply

@@ -92,6 +92,9 @@ func Render(ctx context.Context, o Options) (*Bundle, error) {
 	if x := o.Settings.Overrides; language == Kustomize && (x == nil || !x.Decrypts) {
 		b.Warnings = append(b.Warnings, findEncryptedFiles(docs)...)
 	}
+	if language == Helm {
+		b.Charts = []RenderedChart{{Name: cmp.Or(o.Settings.Helm.Remote.Name, o.Entry), KubeVersion: o.Settings.Helm.KubeVersion}}
+	}
 	b.presumeSecretInputs()
 	return b, err
 }

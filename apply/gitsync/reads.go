@@ -11,8 +11,10 @@ import (
 	"sync"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/version"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/internal/facts"
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -136,6 +138,14 @@ func (r *recorder) Kinds(ctx context.Context) ([]api.Kind, error) {
 	defer r.mu.Unlock()
 	r.reads.kinds = r.mergeAnswer(r.reads.kinds, summarizeKinds(kinds, err))
 	return kinds, err
+}
+
+// Version implements [facts.VersionClient].
+func (r *recorder) Version(ctx context.Context) (version.Info, error) {
+	if versioned, ok := r.Client.(facts.VersionClient); ok {
+		return versioned.Version(ctx)
+	}
+	return version.Info{}, nil
 }
 
 func (r *recorder) recordObject(k object.Key, answer string) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/writ-dev/writ/apply/internal/facts"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/access"
@@ -61,24 +62,21 @@ func (g *Guest) lowerObjects(ctx context.Context) error {
 
 func (g *Guest) compile(ctx context.Context, release string) ([]render.Document, error) {
 	get := func(k object.Key) (object.Object, error) { return request.Get(ctx, g.client, k) }
-	list := func(kind api.Kind, namespace string) ([]object.Object, error) {
-		found, err := g.client.List(ctx, kind, api.ListOptions{Namespace: namespace})
-		if err != nil {
-			return nil, err
-		}
-		return found.Items, nil
-	}
+	settings := *cmp.Or(g.options.Bundle.Kubernetes, new(render.Kubernetes))
+	known := facts.New(facts.Connect(ctx, g.client, findBuiltInKind), settings.Facts)
 
 	// Without GetLive, an instance can be dumped while the project has a version that a plan refuses.
 	documents := slices.Concat(g.options.Bundle.Documents, []render.Document{{Object: g.job}, {Object: g.binding}})
-	documents, _, err := lower.Compile(documents, lower.Options{
-		Release: release, Settings: *cmp.Or(g.options.Bundle.Kubernetes, new(render.Kubernetes)),
-		GetService: get, List: list, Serves: func(_, _ string) bool { return false },
-	})
-	if err != nil {
+	documents, _, err := lower.Compile(documents, lower.Options{Release: release, Settings: settings, GetService: get, Facts: known})
+	if err := cmp.Or(known.Err(), err); err != nil {
 		return nil, err
 	}
 	return lower.FillSecrets(documents, nil, "")
+}
+
+func findBuiltInKind(_ context.Context, k object.Key) (api.Kind, bool, error) {
+	kind, isBuiltIn := api.Lookup(k.Group, k.Kind)
+	return kind, isBuiltIn, nil
 }
 
 // readReleaseLabel returns the release that the live policies select, which a rename does not change.

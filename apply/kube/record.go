@@ -49,11 +49,19 @@ const (
 // markOutcome in the data of a revision is its api.AnnotationOutcome.
 const markOutcome = "outcome"
 
+// The notes of a release's last apply, which are written from its annotations.
+const (
+	markFacts    = "facts"
+	markWarnings = "warnings"
+)
+
 // markAnnotations has the annotation that each mark is read as.
 var markAnnotations = map[string]string{
 	markIncomplete: api.AnnotationIncomplete,
 	markApplier:    record.AnnotationApplier,
 	markOutcome:    api.AnnotationOutcome,
+	markFacts:      record.AnnotationFacts,
+	markWarnings:   record.AnnotationWarnings,
 }
 
 const (
@@ -103,6 +111,11 @@ func configMap(record object.Object, marks map[string]string, version string) (o
 	}
 	// What people look for is legible; what counts is in spec.
 	data := map[string]any{"format": format}
+	for _, mark := range []string{markFacts, markWarnings} {
+		if note := record.Meta().Annotations[markAnnotations[mark]]; note != "" {
+			data[mark] = note
+		}
+	}
 	for name, v := range marks {
 		data[name] = v
 	}

@@ -24,13 +24,16 @@ var controllerDomains = []string{
 
 // restrictingWords appear in the names of annotations that restrict access, or that hold
 // configuration which may. Names are compared without "-", "_" and ".".
-var restrictingWords = []string{
+var restrictingWords = append([]string{
 	"auth", "jwt", "oidc", "satisfy", "mtls", "clientca", "clientcert", "verifyclient", "passthrough",
 	"allowlist", "whitelist", "denylist", "blocklist", "blacklist", "sourcerange", "inboundcidrs", "securitygroup", "allowed",
 	"waf", "modsecurity", "owasp", "appprotect", "ratelimit", "limitrps", "limitrpm", "limitreq", "limitconnections",
 	"snippet", "middleware", "plugin", "filter", "predicate", "policy", "policies", "configbackend", "configfrontend",
-	"tlsoptions", "conditions", "methods", "protocols", "sslredirect", "redirecttohttps", "httptohttps", "forcehttps",
-}
+	"tlsoptions", "conditions", "methods", "protocols",
+}, httpsWords...)
+
+// httpsWords are the restrictingWords that only demand HTTPS.
+var httpsWords = []string{"sslredirect", "redirecttohttps", "httptohttps", "forcehttps"}
 
 // harmlessWords appear in names that have one of restrictingWords, but restrict nothing.
 var harmlessWords = []string{"cors", "proxyssl", "sslprotocols", "sslpolicy", "lbpolicy", "retry", "sessioncookie"}
@@ -74,13 +77,20 @@ func restrictsAccess(key, value string) bool {
 		return !slices.Contains(api.SplitList(value), "web")
 	}
 
-	isOff := slices.Contains([]string{"", "false", "off", "none"}, strings.ToLower(value))
-	if isOff || !IsForeignAnnotation(key) {
+	if isOff(value) || !IsForeignAnnotation(key) {
 		return false
 	}
 
-	_, name, _ := strings.Cut(strings.ToLower(key), "/")
-	name = strings.NewReplacer("-", "", "_", "", ".", "").Replace(name)
-	isInName := func(word string) bool { return strings.Contains(name, word) }
+	isInName := func(word string) bool { return strings.Contains(foldName(key), word) }
 	return slices.ContainsFunc(restrictingWords, isInName) && !slices.ContainsFunc(harmlessWords, isInName)
+}
+
+func isOff(value string) bool {
+	return slices.Contains([]string{"", "false", "off", "none"}, strings.ToLower(value))
+}
+
+// foldName returns the name of an annotation in the form of restrictingWords.
+func foldName(key string) string {
+	_, name, _ := strings.Cut(strings.ToLower(key), "/")
+	return strings.NewReplacer("-", "", "_", "", ".", "").Replace(name)
 }

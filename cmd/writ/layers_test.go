@@ -53,8 +53,8 @@ var layers = []group{
 
 	{name: "render", folders: "render", mayImport: "lang stdlib model"},
 	{name: "document-rules", mayImport: "lang model render", isPure: true, folders: "cmd/writ/internal/dev/isolate " + listFolders("apply", `
-		converge diagram secret internal/cutoff internal/display internal/holding internal/hook
-		internal/lower internal/promoperator internal/protect internal/risk internal/order internal/serving internal/webhook`)},
+		converge diagram secret internal/cutoff internal/display internal/facts internal/holding internal/hook
+		internal/lower internal/need internal/promoperator internal/protect internal/risk internal/order internal/serving internal/webhook`)},
 	{name: "apply", folders: "apply", mayImport: "lang model client render document-rules"},
 	{name: "nodeagent", folders: "nodeagent", mayImport: "test-environment model client"},
 
@@ -104,6 +104,7 @@ var only = map[string]string{
 	"github.com/vishvananda/netlink":          "nodeagent/network",
 	"k8s.io/client-go/rest":                   "cluster/client cmd/writ/internal/systemtest/harness",
 	"k8s.io/client-go/tools":                  "cluster/client cmd/writ/internal/systemtest/harness",
+	"k8s.io/pod-security-admission":           "apply/internal/facts apply/internal/need",
 	"k8s.io/streaming":                        "cluster/apiserver cluster/client nodeagent/stream",
 }
 

@@ -9,6 +9,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/writ-dev/writ/apply/internal/facts"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
@@ -25,9 +26,24 @@ func connect(o *Options, documents []render.Document) {
 		return found, nil
 	}
 	o.GetLive = o.GetService
-	o.List = func(kind api.Kind, namespace string) ([]object.Object, error) {
-		return slices.Collect(cluster.List(kind.Group, kind.Kind, namespace)), nil
-	}
+	o.Facts = facts.New(&facts.Source{
+		Get: o.GetService,
+		List: func(kind api.Kind, l api.ListOptions) ([]object.Object, error) {
+			return slices.Collect(cluster.List(kind.Group, kind.Kind, l.Namespace)), nil
+		},
+		FindKind: findKind,
+	}, o.Settings.Facts)
+}
+
+func findKind(k object.Key) (api.Kind, bool, error) {
+	kind, isBuiltIn := api.Lookup(k.Group, k.Kind)
+	return kind, isBuiltIn, nil
+}
+
+// define makes the cluster of o serve a kind.
+func define(t *testing.T, o *Options, group, kind string) {
+	crd := parseDocuments(t, fmt.Sprintf(`{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: x.%s}, spec: {names: {kind: %s}}}`, group, kind))[0].Object
+	o.Facts.SetOutcome(crd.Key(), crd)
 }
 
 // compileCase is a release, a cluster, and texts that the result or its messages have and lack.
@@ -63,7 +79,8 @@ func (c compileCase) run(t *testing.T) {
 func forbid(o *Options) {
 	err := apierrors.NewForbidden(schema.GroupResource{}, "", nil)
 	o.GetService = func(object.Key) (object.Object, error) { return object.Object{}, err }
-	o.List = func(api.Kind, string) ([]object.Object, error) { return nil, err }
+	list := func(api.Kind, api.ListOptions) ([]object.Object, error) { return nil, err }
+	o.Facts = facts.New(&facts.Source{Get: o.GetService, List: list, FindKind: findKind}, o.Settings.Facts)
 }
 
 func TestDNS(t *testing.T) {
@@ -80,11 +97,11 @@ func TestDNS(t *testing.T) {
 	)
 	withPod := func(fields string) string { return strings.Replace(web, "containers:", fields+", containers:", 1) }
 	onAutoMode := func(o *Options) {
-		o.Serves = func(group, _ string) bool { return group == "eks.amazonaws.com" }
+		define(t, o, "eks.amazonaws.com", "NodeClass")
 	}
 	onOpenShift := func(o *Options) {
 		forbid(o)
-		o.Serves = func(group, _ string) bool { return group == "config.openshift.io" }
+		define(t, o, "config.openshift.io", "ClusterVersion")
 	}
 
 	for _, c := range []compileCase{

@@ -8,7 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/writ-dev/writ/cluster/access"
@@ -102,31 +101,25 @@ func (c *compiler) findDNS() (_ *corev1.Service, isAssumed bool) {
 			return c.loadDNS(name), false
 		}
 	}
-	if c.GetService == nil {
+	if c.Facts.IsOffline() {
 		return c.loadDNS(names[0]), false
 	}
 
-	isForbidden := false
+	var keys []object.Key
 	for _, name := range names {
-		o, err := c.GetService(parseServiceName(name))
-		switch {
-		case apierrors.IsForbidden(err):
-			isForbidden = true
-		case err != nil:
-			c.reject(parseServiceName(name), "", "%v", err)
-			return nil, false
-		case !o.IsZero():
-			return c.decodeDNS(o), false
-		}
+		keys = append(keys, parseServiceName(name))
 	}
 
+	found := c.Facts.FindDNS(keys, c.Settings.DNS == "")
 	switch {
-	case isForbidden && c.Settings.DNS != "":
+	case found.Value != nil:
+		return found.Value, false
+	case found.IsKnown():
+		return c.reportMissingDNS(), false
+	case c.Settings.DNS != "":
 		return c.loadDNS(c.Settings.DNS), true
-	case isForbidden:
-		return c.assumeDNS(), true
 	}
-	return c.searchDNS(), false
+	return c.assumeDNS(), true
 }
 
 // loadDNS returns a Service from the documents or the settings, or the usual one of that name.
@@ -141,18 +134,9 @@ func (c *compiler) loadDNS(name string) *corev1.Service {
 	return access.Find[corev1.Service](c.state, k)
 }
 
-func (c *compiler) decodeDNS(o object.Object) *corev1.Service {
-	service, err := api.Decode[corev1.Service](o)
-	if err != nil {
-		c.reject(o.Key(), "", "%v", err)
-		return nil
-	}
-	return service
-}
-
 func (c *compiler) assumeDNS() *corev1.Service {
 	name := defaultDNS
-	if c.Serves != nil && c.Serves("config.openshift.io", "ClusterVersion") {
+	if c.Facts.IsOpenShift() {
 		name = openShiftDNS
 	}
 
@@ -161,21 +145,14 @@ func (c *compiler) assumeDNS() *corev1.Service {
 	return c.loadDNS(name)
 }
 
-// searchDNS is the last resort when no Service has the expected name.
-func (c *compiler) searchDNS() *corev1.Service {
+// reportMissingDNS returns the usual Service for a cluster that has no DNS to cut off yet.
+func (c *compiler) reportMissingDNS() *corev1.Service {
 	missing := "the DNS Service " + c.Settings.DNS + " does not exist"
 	if c.Settings.DNS == "" {
-		services, _ := c.listVisible(api.Service, "kube-system")
-		for _, o := range services {
-			service := c.decodeDNS(o)
-			if service != nil && service.Labels["k8s-app"] == "kube-dns" && len(access.SelectPorts(service, []api.PortName{"53"})) > 0 {
-				return service
-			}
-		}
 		missing = "the cluster has no DNS Service with a usual name, such as " + defaultDNS
 	}
 
-	if c.Settings.DNS != "" || c.mayRunPods() {
+	if c.Settings.DNS != "" || c.Facts.MayRunPods() {
 		c.rejectDNS(missing)
 		return nil
 	}
@@ -187,13 +164,6 @@ func (c *compiler) rejectDNS(reason string) {
 	c.errs = append(c.errs, diag.Diagnostic{Code: codeCompile, Message: reason + ", so the policies would cut off DNS", Hint: hintNameDNS})
 }
 
-// mayRunPods is false for a bare control plane, as in a test, which has no DNS to cut off.
-// EKS Auto Mode starts its nodes on demand.
-func (c *compiler) mayRunPods() bool {
-	nodes, isKnown := c.listVisible(api.Node, "")
-	return !isKnown || len(nodes) > 0 || c.Serves != nil && c.Serves("eks.amazonaws.com", "NodeClass")
-}
-
 func (c *compiler) isOfferedToAll(service *corev1.Service) bool {
 	offer := access.FindOffer(c.state, service.Namespace, service.Name)
 	return offer != nil && slices.Contains(offer.Spec.Visibility, "public")
@@ -203,40 +173,19 @@ func (c *compiler) isOfferedToAll(service *corev1.Service) bool {
 // on its addresses, which include the DNS Service's untranslated one. Otherwise the network
 // plugin redirects queries to its pods.
 func (c *compiler) findNodeCaches(dns *corev1.Service) (peers []peer, isKnown bool) {
-	daemons, isKnown := c.listVisible(api.DaemonSet, "kube-system")
-	for _, o := range daemons {
-		template, _ := api.PodTemplate(o)
-		if template == nil {
-			continue
-		}
-		addresses, isCache := readLocalAddresses(&template.Spec)
-		if !isCache {
-			continue
-		}
-
-		for _, text := range slices.Concat(addresses, dns.Spec.ClusterIPs) {
+	caches := c.Facts.ListNodeCaches()
+	for _, cache := range caches.Value {
+		for _, text := range slices.Concat(cache.Addresses, dns.Spec.ClusterIPs) {
 			address, err := netip.ParseAddr(text)
 			if err == nil && !slices.ContainsFunc(peers, func(p peer) bool { return holdsAddress(p, address) }) {
 				peers = append(peers, peer{IPBlock: &networkingv1.IPBlock{CIDR: netip.PrefixFrom(address, address.BitLen()).String()}})
 			}
 		}
-		if selector := api.WorkloadSelector(o); !template.Spec.HostNetwork && selector != nil && len(selector.MatchLabels) > 0 {
-			peers = append(peers, selectPods(o.Namespace(), selector.MatchLabels))
+		if len(cache.Selector) > 0 {
+			peers = append(peers, selectPods(cache.Namespace, cache.Selector))
 		}
 	}
-	return peers, isKnown
-}
-
-// readLocalAddresses returns the value of the cache's flag -localip.
-func readLocalAddresses(spec *corev1.PodSpec) (addresses []string, isCache bool) {
-	for _, container := range spec.Containers {
-		words := strings.FieldsFunc(strings.Join(slices.Concat(container.Command, container.Args), " "), func(r rune) bool { return r == ' ' || r == '=' })
-		i := slices.IndexFunc(words, func(word string) bool { return word == "-localip" || word == "--localip" })
-		if i >= 0 && i+1 < len(words) {
-			return strings.Split(words[i+1], ","), true
-		}
-	}
-	return nil, false
+	return peers, caches.IsKnown()
 }
 
 func holdsAddress(p peer, address netip.Addr) bool {
@@ -247,16 +196,26 @@ func holdsAddress(p peer, address netip.Addr) bool {
 	return err == nil && prefix.Contains(address)
 }
 
+// readAppliedDefault returns the release's default policy in the cluster, or the zero Object.
+func (c *compiler) readAppliedDefault(namespace string) object.Object {
+	if c.GetLive == nil {
+		return object.Object{}
+	}
+
+	o, err := c.GetLive(api.NetworkPolicy.Key(namespace, shorten(defaultPolicy+c.Release)))
+	if err != nil || !IsDefaultPolicy(o) {
+		return object.Object{} // the plan reads it too, and reports the error
+	}
+	return o
+}
+
 // readAppliedResolvers returns the rules for DNS that the release has in the cluster.
 func (c *compiler) readAppliedResolvers() []egressRule {
-	if c.GetLive == nil {
+	o := c.readAppliedDefault(c.listNamespaces()[0])
+	if o.IsZero() {
 		return nil
 	}
 
-	o, err := c.GetLive(api.NetworkPolicy.Key(c.listNamespaces()[0], shorten(defaultPolicy+c.Release)))
-	if err != nil || !IsDefaultPolicy(o) {
-		return nil // the plan reads it too, and reports the error
-	}
 	applied, err := api.Decode[networkingv1.NetworkPolicy](o)
 	if err != nil {
 		return nil

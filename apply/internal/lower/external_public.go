@@ -28,14 +28,14 @@ func (c *compiler) allowPublicHosts(p policy, ports []port) {
 // listPublicNodeRanges returns the addresses and pod ranges of nodes that would pass for
 // public, because kubernetes.clusterCIDRs lacks them.
 func (c *compiler) listPublicNodeRanges(p policy) (ranges []api.ReservedRange) {
-	nodes, isKnown := c.listVisible(api.Node, "")
-	if !isKnown {
+	nodes := c.Facts.List(api.Node, "")
+	if !nodes.IsKnown() {
 		c.warn("%s opens any public host, and the addresses of the nodes are unknown; if they are public, kubernetes.clusterCIDRs must list them", p.cause)
 		return nil
 	}
 
 	var prefixes []netip.Prefix
-	for _, o := range nodes {
+	for _, o := range nodes.Value {
 		node, err := api.Decode[corev1.Node](o)
 		if err != nil {
 			c.reject(p.cause, "", "%v", err)

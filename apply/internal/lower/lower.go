@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/apply/internal/facts"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
@@ -48,15 +49,15 @@ type Options struct {
 	Synced bool
 	// Exported says that another tool applies the result, and orders it by its annotations.
 	Exported bool
-	// GetService reads a Service or a PriorityClass from the cluster, and returns the zero Object if it
-	// does not exist. It is nil without a cluster.
+	// GetService reads a Service from the cluster, and returns the zero Object if it does not
+	// exist. It is nil without a cluster.
 	GetService func(object.Key) (object.Object, error)
 	// GetLive is like GetService for the objects of instances, which the release may hold.
 	GetLive func(object.Key) (object.Object, error)
-	// List reads a kind in one namespace of the cluster. It is nil without a cluster.
-	List func(kind api.Kind, namespace string) ([]object.Object, error)
-	// Serves reports whether the cluster has a kind. It is nil without a cluster.
-	Serves func(group, kind string) bool
+	// Facts is nil without a cluster. The caller must check its Err.
+	Facts *facts.Set
+	// Remind, if set, gets the warnings about Dependencies that stay closed for now.
+	Remind func(warning string)
 }
 
 // IsDeclaration reports whether a document is of a kind that Kubernetes never has.
@@ -84,6 +85,9 @@ func Predict(documents []render.Document, o Options) ([]render.Document, diag.Li
 // run returns the errors of the first step that has any, since later ones may follow from them.
 func (c *compiler) run(documents []render.Document) (_ []render.Document, errs diag.List) {
 	c.index, c.foreign = map[object.Key]int{}, map[object.Key]object.Object{}
+	if c.Facts == nil {
+		c.Facts = facts.New(nil, c.Settings.Facts)
+	}
 	for _, d := range documents {
 		c.add(d)
 	}
@@ -122,6 +126,8 @@ type compiler struct {
 	foreign   map[object.Key]object.Object
 	workloads map[string][]workload // by namespace
 	edges     []edge
+	// meshes has the service meshes of the workloads, by namespace.
+	meshes map[string][]string
 	// numbers caches the numbers of named target ports that the cluster has supplied.
 	numbers map[namedPort][]int32
 	// closed are the Dependencies that give no access for now, or are not resolved.
@@ -137,6 +143,15 @@ func (c *compiler) warn(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(c.warnings, text) {
 		c.warnings = append(c.warnings, text)
 	}
+}
+
+// remind warns of a problem that the user waits to see solved.
+func (c *compiler) remind(format string, args ...any) {
+	if c.Remind == nil {
+		c.warn(format, args...)
+		return
+	}
+	c.Remind(fmt.Sprintf(format, args...))
 }
 
 // report records problems of the document k.

@@ -32,6 +32,8 @@ type policy struct {
 	egress          []egressRule
 	consumer        string
 	grants          []grant
+	// meshes is the value of annotationMeshes.
+	meshes string
 }
 
 func (c *compiler) buildPolicies() {
@@ -45,7 +47,9 @@ func (c *compiler) buildPolicies() {
 	for o := range c.state.List(api.NetworkPolicy.Group, api.NetworkPolicy.Kind, "") {
 		c.warn("%s narrows declared access on Writ's cluster, but can only widen it on Kubernetes", o.Key())
 	}
+	c.meshes = map[string][]string{}
 	for _, namespace := range c.listNamespaces() {
+		c.meshes[namespace] = c.findMeshes(namespace)
 		c.addPolicy(policy{namespace: namespace, name: defaultPolicy + c.Release, egress: resolvers})
 	}
 	for _, e := range c.edges {
@@ -106,6 +110,9 @@ func (c *compiler) buildMeta(p policy) metav1.ObjectMeta {
 	if dependency, isEgress := strings.CutPrefix(p.name, egressPolicy); isEgress && meta.Name != p.name {
 		meta.Annotations[annotationDependency] = dependency
 	}
+	if p.meshes != "" {
+		meta.Annotations[annotationMeshes] = p.meshes
+	}
 	if len(p.grants) > 0 {
 		text, _ := json.Marshal(p.grants) // strings always encode
 		meta.Annotations[annotationGrants] = string(text)
@@ -115,6 +122,12 @@ func (c *compiler) buildMeta(p policy) metav1.ObjectMeta {
 
 // addPolicy selects only the release's pods, because a policy isolates what it selects.
 func (c *compiler) addPolicy(p policy) {
+	if p.pods == nil {
+		c.admitMeshes(&p)
+	} else {
+		c.admitTunnels(&p)
+	}
+
 	spec := networkingv1.NetworkPolicySpec{PodSelector: metav1.LabelSelector{MatchLabels: labels.Merge(p.pods, c.selectRelease())}, Ingress: p.ingress, Egress: p.egress}
 	if len(p.ingress) > 0 || p.pods == nil {
 		spec.PolicyTypes = append(spec.PolicyTypes, networkingv1.PolicyTypeIngress)
@@ -173,7 +186,7 @@ func (c *compiler) allowEdge(e edge, resolvers []egressRule) {
 
 	ports := c.listPodPorts(e.Service, e.Ports)
 	if len(ports) == 0 {
-		c.warn("%s stays closed, because %s leads to none of its ports", p.cause, e.Key)
+		c.remind("%s stays closed, because %s leads to none of its ports", p.cause, e.Key)
 		return
 	}
 	if e.Key == apiService && c.Settings.Hosts == render.HostsCilium {

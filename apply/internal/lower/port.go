@@ -7,7 +7,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
@@ -116,12 +115,11 @@ func (c *compiler) readNumbers(service *corev1.Service, p corev1.ServicePort) []
 func (c *compiler) readBackends(service *corev1.Service) (backends []workload) {
 	selector := labels.SelectorFromValidatedSet(service.Spec.Selector)
 	for _, kind := range []api.Kind{api.Deployment, api.StatefulSet, api.DaemonSet, api.ReplicaSet} {
-		objects, _ := c.listVisible(kind, service.Namespace)
-		for _, o := range objects {
+		for _, o := range c.Facts.List(kind, service.Namespace).Value {
 			template, _ := api.PodTemplate(o)
 			isForeign := template != nil && access.IsWorkload(o) && !c.has(o.Key())
 			if isForeign && !selector.Empty() && selector.Matches(labels.Set(template.Labels)) {
-				backends = append(backends, workload{o.Key(), template.Labels, &template.Spec})
+				backends = append(backends, workload{o.Key(), template.Labels, &template.Spec, template.Annotations})
 			}
 		}
 	}
@@ -130,8 +128,7 @@ func (c *compiler) readBackends(service *corev1.Service) (backends []workload) {
 
 // readEndpointNumbers covers the pods that an operator creates, and ports that a webhook adds.
 func (c *compiler) readEndpointNumbers(service *corev1.Service, p corev1.ServicePort) (numbers []int32) {
-	objects, _ := c.listVisible(api.EndpointSlice, service.Namespace)
-	for _, o := range objects {
+	for _, o := range c.Facts.List(api.EndpointSlice, service.Namespace).Value {
 		slice, err := api.Decode[discoveryv1.EndpointSlice](o)
 		if err != nil || slice.Labels[discoveryv1.LabelServiceName] != service.Name {
 			continue
@@ -146,17 +143,4 @@ func (c *compiler) readEndpointNumbers(service *corev1.Service, p corev1.Service
 
 	slices.Sort(numbers)
 	return numbers
-}
-
-// listVisible lists a kind in the cluster. It reports false if there is none, or the user may not.
-func (c *compiler) listVisible(kind api.Kind, namespace string) (_ []object.Object, isKnown bool) {
-	if c.List == nil {
-		return nil, false
-	}
-
-	objects, err := c.List(kind, namespace)
-	if err != nil && !apierrors.IsForbidden(err) {
-		c.reject(api.Namespace.Key("", namespace), "", "%v", err)
-	}
-	return objects, err == nil
 }

@@ -91,6 +91,10 @@ func (c *compiler) allowPublic(k object.Key, service *corev1.Service, published 
 		references = slices.Concat(references, published.routed)
 	}
 
+	if !c.namesRouter() && len(published.routed) > 0 {
+		c.requireRouter(k)
+	}
+
 	ports := service.Spec.Ports
 	if !access.IsExposed(service) {
 		ports = c.selectReferencedPorts(service, references)

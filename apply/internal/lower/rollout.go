@@ -148,6 +148,13 @@ func BuildRolloutPolicies(generated object.Object, b Backends) (policies []objec
 		return nil, nil
 	}
 
+	if i := len(p.Spec.Ingress) - 1; i > 0 && isTunnelRule(p.Spec.Ingress[i].Ports) {
+		spec.Ingress = append(spec.Ingress, p.Spec.Ingress[i])
+	}
+	if i := len(p.Spec.Egress) - 1; i > 0 && isTunnelRule(p.Spec.Egress[i].Ports) && len(peers) > 0 {
+		spec.Egress = append(spec.Egress, egressRule{To: peers, Ports: p.Spec.Egress[i].Ports})
+	}
+
 	// Only a policy without egress is about the backends themselves.
 	subjects := b.Pods
 	if len(p.Spec.Egress) > 0 {

@@ -11,9 +11,12 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 )
 
-// batchClass is the PriorityClass of batch pods. It is not generated: it would belong
+// BatchClass is the PriorityClass of batch pods. It is not generated: it would belong
 // to one of the releases that need it, and a tenant may not create it.
-const batchClass = "writ-batch"
+const BatchClass = "writ-batch"
+
+// HintBatchClass says how a cluster gets BatchClass.
+const HintBatchClass = "create it once per cluster with 'kubectl create priorityclass " + BatchClass + " --value=-10 --preemption-policy=Never'"
 
 // compileBatchTier gives batch pods a low priority, and keeps their disruptions from
 // counting as a Job's failures. Their requests stay.
@@ -29,7 +32,7 @@ func (c *compiler) compileBatchTier() {
 		k := d.Object.Key()
 		c.edit(k, func(tree map[string]any) {
 			if template.Spec.PriorityClassName == "" {
-				descend(tree, path+".spec")["priorityClassName"] = batchClass
+				descend(tree, path+".spec")["priorityClassName"] = BatchClass
 				c.warnOfMissingBatchClass()
 			}
 			switch {
@@ -50,16 +53,9 @@ func ignoreDisruptions(policy map[string]any) {
 	policy["rules"] = slices.Insert(slices.DeleteFunc(rules, func(r any) bool { return reflect.DeepEqual(r, rule) }), 0, any(rule))
 }
 
-// warnOfMissingBatchClass is silent if the user may not read the class.
+// warnOfMissingBatchClass leaves the warning to the plan if there is a cluster.
 func (c *compiler) warnOfMissingBatchClass() {
-	k := api.PriorityClass.Key("", batchClass)
-	if c.has(k) {
-		return
+	if c.Facts.IsOffline() && !c.has(api.PriorityClass.Key("", BatchClass)) {
+		c.warn("batch pods cannot start without the PriorityClass %s; %s", BatchClass, HintBatchClass)
 	}
-	if c.GetService != nil {
-		if live, err := c.GetService(k); err != nil || !live.IsZero() {
-			return
-		}
-	}
-	c.warn("batch pods cannot start without the PriorityClass %[1]s; create it once per cluster with 'kubectl create priorityclass %[1]s --value=-10 --preemption-policy=Never'", batchClass)
 }

@@ -3,8 +3,6 @@ package lower
 import (
 	"strings"
 	"testing"
-
-	"github.com/writ-dev/writ/cluster/object"
 )
 
 func TestBatchTier(t *testing.T) {
@@ -27,12 +25,10 @@ func TestBatchTier(t *testing.T) {
 		{"own class", []string{strings.Replace(job, "Never", "Never, priorityClassName: low", 1)}, false, `"priorityClassName":"low"`, ""},
 		{"OnFailure", []string{strings.Replace(cronJob, "Never", "OnFailure", 1)}, true, `"jobTemplate":{"spec":{"template"`, "counts evictions"},
 	} {
-		o := Options{GetService: func(object.Key) (live object.Object, _ error) {
-			if c.inCluster {
-				live = parseDocuments(t, priority)[0].Object
-			}
-			return live, nil
-		}}
+		var o Options
+		if c.inCluster {
+			connect(&o, nil)
+		}
 		compiled, warnings, err := Compile(parseDocuments(t, c.documents...), o)
 		if err != nil {
 			t.Fatal(err)

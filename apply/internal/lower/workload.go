@@ -21,6 +21,8 @@ type workload struct {
 	key    object.Key
 	labels labels.Set
 	spec   *corev1.PodSpec
+	// annotations are those of its pods.
+	annotations map[string]string
 }
 
 // selectPods returns the labels that select the pods of w among those of its release.
@@ -53,7 +55,7 @@ func (c *compiler) labelPods() {
 				descend(tree, path+".metadata.labels")[name] = value
 			}
 		})
-		c.workloads[k.Namespace] = append(c.workloads[k.Namespace], workload{k, labels.Merge(template.Labels, identity), &template.Spec})
+		c.workloads[k.Namespace] = append(c.workloads[k.Namespace], workload{k, labels.Merge(template.Labels, identity), &template.Spec, template.Annotations})
 	}
 }
 

@@ -30,6 +30,8 @@ type Goal struct {
 	Deadline  time.Time
 	// FindKind returns the kind of an object, and whether the cluster serves it.
 	FindKind func(context.Context, object.Key) (api.Kind, bool, error)
+	// ListKinds returns the kinds that the cluster serves.
+	ListKinds func(context.Context) ([]api.Kind, error)
 }
 
 // Progress is the status of an object, or an Event about it.

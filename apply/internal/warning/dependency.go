@@ -1,34 +1,26 @@
 package warning
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-
-	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/object"
 )
 
 // checkDependencies warns of an application that was written for an open network: it has a
 // Service and several workloads, but no Dependency at all.
-func checkDependencies(ctx context.Context, in Input) (warnings []string, _ error) {
+func checkDependencies(in Input) (warnings []string, _ error) {
 	applications := findUndeclaredApplications(in.Changes)
 
 	for _, name := range slices.Sorted(maps.Keys(applications)) {
-		namespace, err := readPlannedNamespace(ctx, in, name)
-		if err != nil {
-			return nil, err
-		}
+		namespace := in.Facts.Get(api.Namespace.Key("", name)).Value
 		if namespace.IsZero() || (access.Options{Observe: in.Observe}).Observes(namespace) {
 			continue
 		}
 
-		others, _, err := listPlanned[api.Dependency](ctx, in, api.DependencyKind, name)
+		others, _, err := listPlanned[api.Dependency](in, api.DependencyKind, name)
 		if err != nil {
 			return nil, err
 		}
@@ -43,7 +35,7 @@ func checkDependencies(ctx context.Context, in Input) (warnings []string, _ erro
 		warnings = append(warnings, fmt.Sprintf("%s: the release declares no Dependencies, so all connections of its workloads will be refused%s; "+
 			"run 'writ up --observe', then 'writ suggest' to print the declarations", namespace.Key(), unless))
 	}
-	return warnings, nil
+	return warnings, in.Facts.Err()
 }
 
 // findUndeclaredApplications returns the workloads of each changed namespace in which the
@@ -75,19 +67,4 @@ func findUndeclaredApplications(changes []Change) map[string][]api.WorkloadRefer
 		return !hasService[namespace] || !isChanged[namespace] || len(members) < 2
 	})
 	return workloads
-}
-
-// readPlannedNamespace returns a Namespace as it will be after the plan, or the zero Object if
-// the user may not read it.
-func readPlannedNamespace(ctx context.Context, in Input, name string) (object.Object, error) {
-	key := api.Namespace.Key("", name)
-	if i := slices.IndexFunc(in.Changes, func(c Change) bool { return c.Key == key }); i >= 0 {
-		return in.Changes[i].Result, nil
-	}
-
-	o, err := request.Get(ctx, in.Client, key)
-	if apierrors.IsForbidden(err) {
-		return object.Object{}, nil
-	}
-	return o, err
 }

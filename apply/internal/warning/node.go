@@ -1,7 +1,6 @@
 package warning
 
 import (
-	"context"
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
@@ -12,7 +11,7 @@ import (
 )
 
 // checkNodes warns of the workloads whose pods fit on no node.
-func checkNodes(ctx context.Context, in Input) (warnings []string, _ error) {
+func checkNodes(in Input) (warnings []string, _ error) {
 	var forecast *scheduler.NodeForecast
 	for _, o := range in.listWritten() {
 		spec, count := workload.ReadPods(o)
@@ -22,7 +21,7 @@ func checkNodes(ctx context.Context, in Input) (warnings []string, _ error) {
 		}
 
 		if forecast == nil {
-			nodes, isComplete, err := listPlanned[corev1.Node](ctx, in, api.Node, "")
+			nodes, isComplete, err := listPlanned[corev1.Node](in, api.Node, "")
 			if !isComplete {
 				return nil, err
 			}

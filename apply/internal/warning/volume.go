@@ -1,7 +1,6 @@
 package warning
 
 import (
-	"context"
 	"fmt"
 	"slices"
 
@@ -21,17 +20,17 @@ import (
 const maxForecastOrdinals = 100
 
 // checkVolumes warns of the claims and volumeClaimTemplates that nothing can satisfy.
-func checkVolumes(ctx context.Context, in Input) (warnings []string, _ error) {
+func checkVolumes(in Input) (warnings []string, _ error) {
 	claims, sets := findClaimants(in.listWritten())
 	if len(claims)+len(sets) == 0 {
 		return nil, nil
 	}
 
-	classes, isComplete, err := listPlanned[storagev1.StorageClass](ctx, in, api.StorageClass, "")
+	classes, isComplete, err := listPlanned[storagev1.StorageClass](in, api.StorageClass, "")
 	if !isComplete {
 		return nil, err
 	}
-	volumes, seesVolumes, err := listPlanned[corev1.PersistentVolume](ctx, in, api.PersistentVolume, "")
+	volumes, seesVolumes, err := listPlanned[corev1.PersistentVolume](in, api.PersistentVolume, "")
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +46,7 @@ func checkVolumes(ctx context.Context, in Input) (warnings []string, _ error) {
 	defaultClass := findDefaultClass(classes)
 	for _, s := range sets {
 		if _, isListed := existing[s.Namespace]; !isListed {
-			if existing[s.Namespace], _, err = listPlanned[corev1.PersistentVolumeClaim](ctx, in, api.PersistentVolumeClaim, s.Namespace); err != nil {
+			if existing[s.Namespace], _, err = listPlanned[corev1.PersistentVolumeClaim](in, api.PersistentVolumeClaim, s.Namespace); err != nil {
 				return nil, err
 			}
 		}

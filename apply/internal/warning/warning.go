@@ -6,13 +6,7 @@
 package warning
 
 import (
-	"context"
-	"fmt"
-	"maps"
-	"slices"
-
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-
+	"github.com/writ-dev/writ/apply/internal/facts"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -43,6 +37,8 @@ type Change struct {
 // Input is what the warnings are computed from.
 type Input struct {
 	Client api.Client
+	// Facts know what the plan does to the cluster.
+	Facts *facts.Set
 	// Changes are in the order of the plan.
 	Changes []Change
 	// Provisioned are the workloads that the server writes for instances.
@@ -52,9 +48,9 @@ type Input struct {
 }
 
 // CheckRunnable warns of the objects that Writ's cluster will accept but not run.
-func CheckRunnable(ctx context.Context, in Input) (warnings []string, _ error) {
-	for _, check := range []func(context.Context, Input) ([]string, error){checkNodes, checkVolumes, checkDependencies} {
-		found, err := check(ctx, in)
+func CheckRunnable(in Input) (warnings []string, _ error) {
+	for _, check := range []func(Input) ([]string, error){checkNodes, checkVolumes, checkDependencies} {
+		found, err := check(in)
 		if err != nil {
 			return nil, err
 		}
@@ -84,36 +80,14 @@ func (in Input) listWritten() (written []object.Object) {
 
 // listPlanned returns the objects of a kind as they will be after the plan. If the user may
 // not list the kind, it returns only the plan's objects, and isComplete is false.
-func listPlanned[T any](ctx context.Context, in Input, k api.Kind, namespace string) (all []*T, isComplete bool, _ error) {
-	objects := map[string]object.Object{}
-	list, err := in.Client.List(ctx, k, api.ListOptions{Namespace: namespace})
-	switch {
-	case err == nil:
-		isComplete = true
-		for _, o := range list.Items {
-			objects[o.Name()] = o
-		}
-	case !apierrors.IsForbidden(err) && !apierrors.IsNotFound(err):
-		return nil, false, fmt.Errorf("read %s: %w", k.Resource, err)
-	}
-
-	for _, c := range in.Changes {
-		switch {
-		case !c.hasKind(k) || c.Key.Namespace != namespace:
-			continue
-		case c.Action == Delete:
-			delete(objects, c.Key.Name)
-		case !c.Result.IsZero():
-			objects[c.Key.Name] = c.Result
-		}
-	}
-
-	for _, name := range slices.Sorted(maps.Keys(objects)) {
-		typed, err := api.Decode[T](objects[name])
+func listPlanned[T any](in Input, k api.Kind, namespace string) (all []*T, isComplete bool, _ error) {
+	listed := in.Facts.List(k, namespace)
+	for _, o := range listed.Value {
+		typed, err := api.Decode[T](o)
 		if err != nil {
 			return nil, false, err
 		}
 		all = append(all, typed)
 	}
-	return all, isComplete, nil
+	return all, listed.IsKnown(), in.Facts.Err()
 }

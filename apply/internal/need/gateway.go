@@ -1,0 +1,123 @@
+package need
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/writ-dev/writ/apply/internal/facts"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
+)
+
+func isGatewayRoute(o Object) bool {
+	return o.Group() == facts.GatewayGroup && reference.IsRoute(o.Key())
+}
+
+// checkGatewayAnnotations reports the annotations of Ingress controllers. Only Kong also reads them on routes.
+func checkGatewayAnnotations(keys []string, consequence string) []Finding {
+	ignored := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return strings.HasPrefix(key, "konghq.com/") })
+	if len(ignored) == 0 {
+		return nil
+	}
+
+	return reportUnmet("use a filter or a policy of the Gateway's controller; if the route is safe without the annotation, "+hintIgnore,
+		"a Gateway ignores %s, so %s", strings.Join(ignored, ", "), consequence)
+}
+
+// checkGateways requires that each Gateway of a route exists, has a controller and admits the route.
+func checkGateways(in Input, o Object) (findings []Finding) {
+	if !isGatewayRoute(o) {
+		return nil
+	}
+
+	parents := reference.Node{Value: o.Tree()}.Find("spec.parentRefs")
+	if len(parents) == 0 {
+		return reportUnmet("name a Gateway in spec.parentRefs", "no controller will serve it: it has no parent")
+	}
+
+	for _, parent := range parents {
+		if cmp.Or(parent.Text("kind"), "Gateway") == "Gateway" && cmp.Or(parent.Text("group"), facts.GatewayGroup) == facts.GatewayGroup {
+			findings = append(findings, checkGateway(in, o, parent)...)
+		}
+	}
+	return findings
+}
+
+func checkGateway(in Input, o Object, parent reference.Node) []Finding {
+	namespace := cmp.Or(parent.Text("namespace"), o.Namespace())
+	name := namespace + "/" + parent.Text("name")
+	found := in.Facts.FindGateway(namespace, parent.Text("name"))
+
+	switch {
+	case !found.Gateway.IsKnown():
+		return reportUnknown(found.Gateway.Unknown, "", "a controller serves it")
+	case found.Gateway.Value.IsZero():
+		return reportUnmet("create it, or name one from 'kubectl get gateways -A'", "no controller will serve it: Gateway %s does not exist", name)
+	case !found.Class.IsKnown():
+		return reportUnknown(found.Class.Unknown, "", "a controller serves it")
+	case found.Class.Value.IsZero():
+		return reportUnmet("install its controller", "no controller will serve it: Gateway %s has the class %s, which does not exist", name, found.ClassName)
+	case !in.isNew(found.Class.Value.Key()) && findCondition(found.Class.Value, "Accepted").Text("status") != "True":
+		controller := reference.Node{Value: found.Class.Value.Tree()}.Text("spec.controllerName")
+		return reportUnmet("check that it runs, with the Gateway API enabled", "no controller will serve it: %s has not accepted GatewayClass %s", controller, found.ClassName)
+	}
+
+	own := in.Facts.ReadNamespace(o.Namespace(), object.Object{})
+	for _, listener := range (reference.Node{Value: found.Gateway.Value.Tree()}).Find("spec.listeners") {
+		isSelected := cmp.Or(parent.Text("sectionName"), listener.Text("name")) == listener.Text("name")
+		if isSelected && admitsNamespace(listener, namespace == o.Namespace(), own) && matchesHost(listener.Text("hostname"), reference.ListRouteHosts(o.Object)) {
+			return nil
+		}
+	}
+	return reportUnmet("compare the route with the name, hostname and allowedRoutes of its listeners", "no listener of Gateway %s admits it", name)
+}
+
+// isNew reports whether the plan creates an object, which then has no status yet.
+func (in Input) isNew(k object.Key) bool {
+	return slices.ContainsFunc(in.Objects, func(o Object) bool { return o.Key() == k && o.Live.IsZero() })
+}
+
+// findCondition returns the zero Node if the status lacks the condition.
+func findCondition(o object.Object, conditionType string) reference.Node {
+	for _, condition := range (reference.Node{Value: o.Tree()}).Find("status.conditions") {
+		if condition.Text("type") == conditionType {
+			return condition
+		}
+	}
+	return reference.Node{}
+}
+
+// admitsNamespace gives a listener the benefit of the doubt, since the apply waits for the route's status.
+func admitsNamespace(listener reference.Node, isSame bool, namespace facts.Fact[facts.Namespace]) bool {
+	switch listener.Text("allowedRoutes.namespaces.from") {
+	case "", "Same":
+		return isSame
+	case "None":
+		return false
+	case "All":
+		return true
+	}
+
+	var written metav1.LabelSelector
+	fields, _ := listener.Get("allowedRoutes.namespaces.selector").Value.(map[string]any)
+	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &written); err != nil || !namespace.IsKnown() {
+		return true
+	}
+
+	selector, err := metav1.LabelSelectorAsSelector(&written)
+	return err != nil || selector.Matches(namespace.Value.Labels)
+}
+
+// matchesHost reports whether a listener's host name and any host name of a route have a host in common.
+func matchesHost(listener string, hosts []string) bool {
+	covers := func(wildcard, host string) bool {
+		suffix, isWildcard := strings.CutPrefix(wildcard, "*")
+		return wildcard == host || (isWildcard && strings.HasSuffix(host, suffix))
+	}
+	overlaps := func(host string) bool { return covers(listener, host) || covers(host, listener) }
+	return listener == "" || len(hosts) == 0 || slices.ContainsFunc(hosts, overlaps)
+}

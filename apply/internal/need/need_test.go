@@ -1,0 +1,273 @@
+package need
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/version"
+	"sigs.k8s.io/yaml"
+
+	"github.com/writ-dev/writ/apply/internal/facts"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/render"
+)
+
+const (
+	password = `nginx.ingress.kubernetes.io/auth-type: basic, nginx.ingress.kubernetes.io/auth-secret: admins`
+	nginx    = "k8s.io/ingress-nginx"
+	traefik  = "traefik.io/ingress-controller"
+
+	pods          = `{apiVersion: apps/v1, kind: Deployment, metadata: {namespace: d, name: web}, spec: {template: {spec: {priorityClassName: high, containers: [{name: c}]}}}}`
+	route         = `{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {namespace: d, name: web, annotations: {%s}}, spec: {hostnames: [a.shop.example], parentRefs: [{namespace: g, name: edge}]}}`
+	gateway       = `{apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {namespace: g, name: edge}, spec: {gatewayClassName: c, listeners: [{name: web, %s}]}}`
+	gatewayClass  = `{apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: c}, spec: {controllerName: x.io/y}, status: {conditions: [{type: Accepted, status: "%s"}]}}`
+	everyone      = `allowedRoutes: {namespaces: {from: All}}`
+	issuer        = `{apiVersion: cert-manager.io/v1, kind: ClusterIssuer, metadata: {name: acme}, status: {conditions: [{type: Ready, status: "%s", message: no account}]}}`
+	certificate   = `{apiVersion: cert-manager.io/v1, kind: Certificate, metadata: {namespace: other, name: c}}`
+	claim         = `{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {namespace: d, name: data}, spec: {%s}}`
+	storageClass  = `{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: fast, annotations: {storageclass.kubernetes.io/is-default-class: "%t"}}}`
+	defaultPolicy = `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: d, name: writ-default-r, labels: {writ.dev/release: r}, annotations: {writ.dev/meshes: "%s"}}}`
+	monitor       = `{apiVersion: monitoring.coreos.com/v1, kind: PodMonitor, metadata: {namespace: d, name: web}}`
+	prometheus    = `{apiVersion: monitoring.coreos.com/v1, kind: Prometheus, metadata: {namespace: m, name: p}, spec: {podMonitorNamespaceSelector: {}, podMonitorSelector: {%s}}}`
+)
+
+func formatIngress(class, annotations string) string {
+	return fmt.Sprintf(`{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {namespace: d, name: web, annotations: {%s}}, spec: {ingressClassName: %s}}`, annotations, class)
+}
+
+func formatClass(name, controller string, isDefault bool) string {
+	return fmt.Sprintf(`{apiVersion: networking.k8s.io/v1, kind: IngressClass, metadata: {name: %s, annotations: {ingressclass.kubernetes.io/is-default-class: "%t"}}, spec: {controller: %s}}`, name, isDefault, controller)
+}
+
+func formatNamespace(name, labels string) string {
+	return fmt.Sprintf(`{apiVersion: v1, kind: Namespace, metadata: {name: %s, labels: {%s}}}`, name, labels)
+}
+
+func list(texts ...string) []string { return texts }
+
+// situation is a release and its cluster.
+type situation struct {
+	documents, cluster []string
+	version            string
+	stated             render.Facts
+	// failure is the error of every read.
+	failure        error
+	isWrit, exists bool
+}
+
+var errForbidden = apierrors.NewForbidden(schema.GroupResource{}, "", nil)
+
+func parseObjects(t *testing.T, texts []string) (objects []object.Object) {
+	t.Helper()
+	for _, text := range texts {
+		data, err := yaml.YAMLToJSON([]byte(text))
+		if err != nil {
+			t.Fatalf("%v in %s", err, text)
+		}
+		o, err := object.Parse(data)
+		if err != nil {
+			t.Fatal(err)
+		}
+		objects = append(objects, o)
+	}
+	return objects
+}
+
+// buildInput fails the test if a fact is read twice. The cluster serves the kinds of its objects.
+func (s situation) buildInput(t *testing.T) Input {
+	cluster := parseObjects(t, s.cluster)
+
+	reads := map[string]bool{}
+	read := func(id string, matches func(object.Key) bool) []object.Object {
+		if reads[id] {
+			t.Errorf("%s is read twice", id)
+		}
+		reads[id] = true
+		return slices.DeleteFunc(slices.Clone(cluster), func(o object.Object) bool { return s.failure != nil || !matches(o.Key()) })
+	}
+
+	set := facts.New(&facts.Source{
+		IsWrit: s.isWrit,
+		Get: func(k object.Key) (object.Object, error) {
+			found := read(k.String(), func(other object.Key) bool { return other == k })
+			return append(found, object.Object{})[0], s.failure
+		},
+		List: func(k api.Kind, o api.ListOptions) ([]object.Object, error) {
+			return read(fmt.Sprint(k.Kind, o), func(other object.Key) bool { return other.Kind == k.Kind }), s.failure
+		},
+		FindKind: func(k object.Key) (api.Kind, bool, error) {
+			_, isBuiltIn := api.Lookup(k.Group, k.Kind)
+			isServed := isBuiltIn || slices.ContainsFunc(cluster, func(o object.Object) bool { return o.Group() == k.Group })
+			return api.Kind{Group: k.Group, Kind: k.Kind, Resource: strings.ToLower(k.Kind) + "s"}, isServed, nil
+		},
+		ReadVersion: func() (version.Info, error) { return version.Info{GitVersion: s.version}, s.failure },
+	}, s.stated)
+
+	in := Input{Facts: set, Namespace: "d", Charts: []render.RenderedChart{{Name: "web", KubeVersion: "1.34"}}}
+	for _, o := range parseObjects(t, s.documents) {
+		set.SetOutcome(o.Key(), o)
+		planned := Object{Object: o}
+		if s.exists {
+			planned.Live = o
+		}
+		in.Objects = append(in.Objects, planned)
+	}
+	return in
+}
+
+// describe returns "met", or the findings of one need after their verdicts.
+func (s situation) describe(t *testing.T, need string) string {
+	var texts []string
+	for _, f := range Check(s.buildInput(t), false) {
+		if f.Need == need && f.IsUnknown {
+			texts = append(texts, "unknown: "+f.String())
+		} else if f.Need == need {
+			texts = append(texts, "unmet: "+f.String())
+		}
+	}
+
+	if len(texts) == 0 {
+		return "met"
+	}
+	return strings.Join(texts, "\n")
+}
+
+// TestEveryNeed has a row for each need. The cluster that meets it is also the one that may not be read.
+func TestEveryNeed(t *testing.T) {
+	type row struct {
+		documents, met, unmet []string
+		problem               string
+	}
+	byNginx := list(formatClass("main", nginx, false))
+	byTraefik := list(formatClass("main", traefik, false))
+
+	rows := map[string]row{
+		"protection":         {list(formatIngress("main", password)), byNginx, byTraefik, traefik + " ignores nginx.ingress.kubernetes.io/auth-type"},
+		"https":              {list(formatIngress("main", `nginx.ingress.kubernetes.io/ssl-redirect: "true"`)), byNginx, byTraefik, "plain HTTP"},
+		"ingress-controller": {list(formatIngress("main", "")), byNginx, list(formatClass("other", nginx, true)), "name one of the classes other"},
+		"gateway": {
+			list(fmt.Sprintf(route, "")), list(fmt.Sprintf(gateway, everyone), fmt.Sprintf(gatewayClass, "True")),
+			list(fmt.Sprintf(gateway, everyone), fmt.Sprintf(gatewayClass, "Unknown")), "x.io/y has not accepted",
+		},
+		"issuer":         {list(formatIngress("main", "cert-manager.io/cluster-issuer: acme")), list(fmt.Sprintf(issuer, "True")), list(certificate), "ClusterIssuer acme does not exist"},
+		"storage-class":  {list(fmt.Sprintf(claim, "")), list(fmt.Sprintf(storageClass, true)), list(fmt.Sprintf(storageClass, false)), "no default StorageClass; name one of the classes fast"},
+		"priority-class": {list(pods), list(`{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: high}}`), nil, "without the PriorityClass high"},
+		PodSecurity: {
+			list(pods), list(formatNamespace("d", "pod-security.kubernetes.io/enforce: baseline")),
+			list(formatNamespace("d", "pod-security.kubernetes.io/enforce: restricted")), "runAsNonRoot",
+		},
+		"mesh": {list(pods, fmt.Sprintf(defaultPolicy, "")), list(formatNamespace("d", "")), list(formatNamespace("d", "istio-injection: enabled")), "would block Istio"},
+		"mesh-control-plane": {
+			list(pods, fmt.Sprintf(defaultPolicy, "istio")), list(formatNamespace("istio-system", "")), nil, "istio-system, which does not exist",
+		},
+		"version":    {problem: `rendered for Kubernetes 1.34, but the cluster runs 1.30; set kubeVersion: "1.30"`},
+		"prometheus": {list(monitor), list(fmt.Sprintf(prometheus, "")), list(fmt.Sprintf(prometheus, "matchLabels: {team: a}")), `add {team: "a"}`},
+	}
+
+	for _, n := range table {
+		t.Run(n.name, func(t *testing.T) {
+			r, exists := rows[n.name]
+			if !exists {
+				t.Fatal("the need has no row")
+			}
+
+			if got := (situation{documents: r.documents, cluster: r.met, version: "v1.34.2-eks-1"}).describe(t, n.name); got != "met" {
+				t.Errorf("met: got %s", got)
+			}
+
+			got := situation{documents: r.documents, cluster: r.unmet, version: "v1.30.3"}.describe(t, n.name)
+			if !strings.HasPrefix(got, "unmet: ") || !strings.Contains(got, r.problem) {
+				t.Errorf("unmet: got %s, want %q", got, r.problem)
+			}
+
+			got = situation{documents: r.documents, cluster: r.met, failure: errForbidden}.describe(t, n.name)
+			if !strings.HasPrefix(got, "unknown: ") || !strings.Contains(got, "may not") {
+				t.Errorf("unreadable: got %s", got)
+			}
+		})
+	}
+}
+
+func TestNeighbours(t *testing.T) {
+	const middleware = "traefik.ingress.kubernetes.io/router.middlewares: d-auth@kubernetescrd"
+	protected := list(formatIngress("main", password))
+	classless := list(formatIngress("null", password))
+	both := list(formatClass("main", nginx, true), formatClass("other", traefik, false))
+	saysNginx := render.Facts{IngressClasses: map[string]string{"main": nginx}}
+	accepted := fmt.Sprintf(gatewayClass, "True")
+	routed := list(fmt.Sprintf(route, ""))
+
+	for _, c := range []struct {
+		name, need string
+		situation
+		want string
+	}{
+		{"allow list", "protection", situation{documents: list(formatIngress("other", "nginx.ingress.kubernetes.io/whitelist-source-range: 192.0.2.0/24")), cluster: both}, "unmet"},
+		{"external login", "protection", situation{documents: list(formatIngress("other", "nginx.ingress.kubernetes.io/auth-url: http://a")), cluster: both}, "unmet"},
+		{"middleware on nginx", "protection", situation{documents: list(formatIngress("main", middleware)), cluster: both}, "unmet"},
+		{"middleware on Traefik", "protection", situation{documents: list(formatIngress("other", middleware)), cluster: both}, "met"},
+		{"F5's NGINX", "protection", situation{documents: protected, cluster: list(formatClass("main", "nginx.org/ingress-controller", false))}, "unmet"},
+		{"legacy class", "protection", situation{documents: list(formatIngress("null", password+", kubernetes.io/ingress.class: other")), cluster: both}, "unmet"},
+		{"ignored", "protection", situation{documents: list(formatIngress("other", password+", writ.dev/ignore-annotations: nginx.ingress.kubernetes.io/auth-type")), cluster: both}, "met"},
+		{"harmless", "protection", situation{documents: list(formatIngress("other", "nginx.ingress.kubernetes.io/proxy-body-size: 8m")), cluster: both}, "met"},
+		{"no auth-type", "protection", situation{documents: list(formatIngress("main", "nginx.ingress.kubernetes.io/auth-secret: admins")), cluster: both}, "unmet"},
+		{"new without a class", "protection", situation{documents: classless, cluster: both}, "met"},
+		{"old without a class", "protection", situation{documents: classless, cluster: both, exists: true}, "unmet"},
+		{"no class at all", "protection", situation{documents: classless}, "unknown"},
+		{"class of the release", "protection", situation{documents: append(protected, formatClass("main", traefik, false)), failure: errForbidden}, "unmet"},
+		{"unknown controller", "protection", situation{documents: protected, cluster: list(formatClass("main", "x.io/y", false))}, "unknown"},
+		{"stated fork", "protection", situation{documents: protected, cluster: list(formatClass("main", "x.io/y", false)), stated: saysNginx}, "met"},
+		{"stated and unreadable", "protection", situation{documents: protected, failure: errForbidden, stated: saysNginx}, "met"},
+		{"stated wrongly", "protection", situation{documents: protected, cluster: list(formatClass("main", traefik, false)), stated: saysNginx}, "unmet"},
+		{"Writ's ingress", "protection", situation{documents: protected, isWrit: true}, "met"},
+		{"Traefik on Writ", "protection", situation{documents: protected, cluster: list(formatClass("main", traefik, false)), isWrit: true}, "unmet"},
+		{"on a route", "protection", situation{documents: list(fmt.Sprintf(route, password))}, "unmet"},
+
+		{"no Gateway", "gateway", situation{documents: routed, cluster: list(accepted)}, "unmet"},
+		{"no GatewayClass", "gateway", situation{documents: routed, cluster: list(fmt.Sprintf(gateway, everyone))}, "unmet"},
+		{"other namespace", "gateway", situation{documents: routed, cluster: list(fmt.Sprintf(gateway, ""), accepted)}, "unmet"},
+		{"other host", "gateway", situation{documents: routed, cluster: list(fmt.Sprintf(gateway, everyone+", hostname: b.example"), accepted)}, "unmet"},
+		{"wildcard", "gateway", situation{documents: routed, cluster: list(fmt.Sprintf(gateway, everyone+`, hostname: "*.example"`), accepted)}, "met"},
+		{"unselected", "gateway", situation{documents: routed, cluster: list(fmt.Sprintf(gateway, "allowedRoutes: {namespaces: {from: Selector, selector: {matchLabels: {a: b}}}}"), accepted)}, "unmet"},
+		{"installed with it", "gateway", situation{documents: append(routed, fmt.Sprintf(gateway, everyone), fmt.Sprintf(gatewayClass, "Unknown"))}, "met"},
+
+		{"no cert-manager", "issuer", situation{documents: list(formatIngress("main", `kubernetes.io/tls-acme: "true"`))}, "unmet"},
+		{"broken issuer", "issuer", situation{documents: list(formatIngress("main", "cert-manager.io/cluster-issuer: acme")), cluster: list(fmt.Sprintf(issuer, "False"))}, "unmet"},
+
+		{"named class", "storage-class", situation{documents: list(fmt.Sprintf(claim, "storageClassName: slow")), cluster: list(fmt.Sprintf(storageClass, true))}, "unmet"},
+		{"prepared volume", "storage-class", situation{
+			documents: list(fmt.Sprintf(claim, "storageClassName: slow")), cluster: list(`{apiVersion: v1, kind: PersistentVolume, metadata: {name: v}, spec: {storageClassName: slow}}`),
+		}, "met"},
+
+		{"stated level", PodSecurity, situation{documents: list(pods), stated: render.Facts{PodSecurity: "restricted"}}, "unmet"},
+		{"level of a new namespace", PodSecurity, situation{documents: list(pods, formatNamespace("d", "pod-security.kubernetes.io/enforce: restricted"))}, "unmet"},
+
+		{"stated without a mesh", "mesh", situation{documents: list(pods, fmt.Sprintf(defaultPolicy, "")), failure: errForbidden, stated: render.Facts{Mesh: "none"}}, "met"},
+		{"waypoint", "mesh", situation{
+			documents: list(pods, fmt.Sprintf(defaultPolicy, "istio-ambient"), `{apiVersion: v1, kind: Service, metadata: {namespace: d, name: web}}`),
+			cluster:   list(formatNamespace("d", "istio.io/dataplane-mode: ambient, istio.io/use-waypoint: w")),
+		}, "unmet"},
+	} {
+		got := c.describe(t, c.need)
+		if verdict, _, _ := strings.Cut(got, ":"); verdict != c.want {
+			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
+		}
+	}
+}
+
+// A fact that the next attempt may read must fail the plan, instead of passing for unknown.
+func TestFailedRead(t *testing.T) {
+	failure := errors.New("connection reset")
+	in := situation{documents: list(formatIngress("main", password)), failure: failure}.buildInput(t)
+
+	Check(in, true)
+	if !errors.Is(in.Facts.Err(), failure) {
+		t.Errorf("got %v, want the failure of the read", in.Facts.Err())
+	}
+}

@@ -1,0 +1,81 @@
+package record
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/render"
+)
+
+// These annotations of a Release hold what the next plan needs besides the documents.
+const (
+	// AnnotationFacts has the facts that the project stated, as JSON.
+	AnnotationFacts = "writ.dev/facts"
+	// AnnotationWarnings has a digest of each standing warning of the last apply.
+	AnnotationWarnings = "writ.dev/warnings"
+)
+
+// maxWarnings bounds AnnotationWarnings. Further warnings are printed every time.
+const maxWarnings = 1000
+
+// ReadFacts returns the facts that are stated in a Release, which may be zero.
+func ReadFacts(release object.Object) (stated render.Facts) {
+	if !release.IsZero() {
+		_ = json.Unmarshal([]byte(release.Meta().Annotations[AnnotationFacts]), &stated) // damaged text states nothing
+	}
+	return stated
+}
+
+// ListRepeated returns the warnings that a Release, which may be zero, has recorded.
+func ListRepeated(release object.Object, warnings []string) []string {
+	if release.IsZero() {
+		return nil
+	}
+
+	recorded := api.SplitList(release.Meta().Annotations[AnnotationWarnings])
+	return slices.DeleteFunc(slices.Clone(warnings), func(text string) bool { return !slices.Contains(recorded, digestWarning(text)) })
+}
+
+// AddNotes returns a Release with the stated facts and the standing warnings of an apply.
+func AddNotes(release object.Object, stated render.Facts, warnings []string) (object.Object, error) {
+	decoded, err := api.Decode[api.Release](release)
+	if err != nil {
+		return release, err
+	}
+
+	var digests []string
+	for _, text := range warnings[:min(len(warnings), maxWarnings)] {
+		digests = append(digests, digestWarning(text))
+	}
+
+	typed := *decoded
+	typed.Annotations = map[string]string{}
+	maps.Copy(typed.Annotations, decoded.Annotations)
+	typed.Annotations[AnnotationFacts] = formatFacts(stated)
+	typed.Annotations[AnnotationWarnings] = strings.Join(digests, ",")
+	maps.DeleteFunc(typed.Annotations, func(name, value string) bool {
+		return value == "" && (name == AnnotationFacts || name == AnnotationWarnings)
+	})
+	return api.Encode(api.ReleaseKind, &typed)
+}
+
+// HasFacts reports whether a Release has recorded exactly these statements.
+func HasFacts(release object.Object, stated render.Facts) bool {
+	return formatFacts(ReadFacts(release)) == formatFacts(stated)
+}
+
+func formatFacts(stated render.Facts) string {
+	text, _ := json.Marshal(stated) // strings always encode
+	if string(text) == "{}" {
+		return ""
+	}
+	return string(text)
+}
+
+func digestWarning(text string) string { return fmt.Sprintf("%.6x", sha256.Sum256([]byte(text))) }
