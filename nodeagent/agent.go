@@ -78,6 +78,9 @@ type Options struct {
 	// HTTPPort and HTTPSPort are where Ingresses are served. The default is the
 	// first available of 80, 8080 and any port, and of 443, 8443 and any port.
 	HTTPPort, HTTPSPort uint16
+	// FixedPorts makes Ingresses and LoadBalancer Services wait for a port that another
+	// program holds, instead of taking the next one.
+	FixedPorts bool
 	// Ports, if set, keeps the ports of Ingresses and LoadBalancer Services between runs.
 	Ports PortMemory
 	// YieldsPorts is for a temporary cluster beside others on one machine. A node port, HTTPPort or

@@ -29,6 +29,7 @@ func (a *agent) serveHealth(w http.ResponseWriter, r *http.Request) {
 	report := api.NodeHealth{
 		CertificateExpires: readExpiry(a.o.TLS),
 		Disk:               describeDisk(a.o.Dir), VolumeDisk: describeDisk(a.o.VolumeDir),
+		Ports: a.publisher.reportIngressPorts(),
 	}
 	if entries, err := os.ReadDir(a.o.VolumeDir); err == nil || errors.Is(err, fs.ErrNotExist) {
 		report.Volumes = []string{}

@@ -45,12 +45,17 @@ type publisher struct {
 	routes         *dataplane.Routes
 	ports          []dataplane.Port
 	isShuttingDown bool
+	// reports are the Ingress ports, and fault is why one of them is not open.
+	reports []api.PublishedPort
+	fault   string
 
 	// The rest belongs to the goroutine that reconciles.
 	ready []readyNode
 	// open has the actual number of each open port.
-	open    map[dataplane.Port]int32
-	secrets map[[2]string]cachedSecret
+	open map[dataplane.Port]int32
+	// permitted caches mayOpen.
+	permitted map[int32]bool
+	secrets   map[[2]string]cachedSecret
 	// routed is set once this agent has replaced the routes.
 	routed  bool
 	written map[types.UID]statusWrite
@@ -59,7 +64,7 @@ type publisher struct {
 }
 
 func newPublisher(a *agent) *publisher {
-	p := &publisher{a: a, wake: newSignal(), secrets: map[[2]string]cachedSecret{}, written: map[types.UID]statusWrite{}}
+	p := &publisher{a: a, wake: newSignal(), secrets: map[[2]string]cachedSecret{}, written: map[types.UID]statusWrite{}, permitted: map[int32]bool{}}
 	p.address = findPublishAddress(a.o)
 	a.node.externalIP = p.address.external
 
@@ -105,7 +110,8 @@ func (p *publisher) reconcile(ctx context.Context) (err error) {
 		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.UID, b.UID))
 	})
 	served := p.listServedIngresses()
-	wanted := p.listIngressPorts(served...)
+	ingressPorts := p.listIngressPorts(served...)
+	wanted := slices.Clone(ingressPorts)
 	for _, s := range services {
 		wanted = append(wanted, p.listPorts(s)...)
 	}
@@ -117,6 +123,7 @@ func (p *publisher) reconcile(ctx context.Context) (err error) {
 	if p.open, err = p.sendRoutes(p.buildRoutes(ctx, served, cordoned), wanted); err != nil {
 		return err
 	}
+	failures := p.openIngressPorts(ingressPorts)
 	if len(wanted) > 0 {
 		// Agents on loopback share the port, and no outside load balancer reaches them.
 		if err := p.ensureOpen(health, []int32{healthPort}, nil); err != nil && !net.ParseIP(health.Host).IsLoopback() {
@@ -124,7 +131,7 @@ func (p *publisher) reconcile(ctx context.Context) (err error) {
 		}
 	}
 	p.publishServices(ctx, services)
-	p.publishIngresses(ctx, served)
+	p.publishIngresses(ctx, served, failures)
 	return nil
 }
 
@@ -138,9 +145,10 @@ func (p *publisher) sendRoutes(routes *dataplane.Routes, ports []dataplane.Port)
 }
 
 func (p *publisher) sendRoutesLocked() (map[dataplane.Port]int32, error) {
-	if p.isShuttingDown && p.routes != nil {
+	if p.routes != nil {
 		p.routes = new(*p.routes) // the client remembers the old value
-		p.routes.Cordoned = true
+		p.routes.Cordoned = p.routes.Cordoned || p.isShuttingDown
+		p.routes.Fault = p.fault
 	}
 	return p.a.plane.Publish(p.routes, p.ports)
 }
@@ -250,6 +258,7 @@ func (p *publisher) ensureServicePort(s *corev1.Service, port dataplane.Port) {
 	var reserved []dataplane.Range
 	if port.Role == dataplane.LoadBalancer {
 		numbers, reserved, reason = p.listBalancerPorts(s, port), p.listReserved(port), "LoadBalancerUnavailable"
+		numbers = p.fixNumbers(port, numbers, reserved)
 	}
 	about := referTo(api.Service, &s.ObjectMeta)
 	name := fmt.Sprintf("LoadBalancer %s/%s:%d/%s", s.Namespace, s.Name, port.Number, port.Protocol)

@@ -86,13 +86,8 @@ func (p *publisher) buildRoutes(ctx context.Context, served []*networkingv1.Ingr
 	return routes
 }
 
-// publishIngresses opens the ports that Ingresses need, and writes this node's entry.
-func (p *publisher) publishIngresses(ctx context.Context, served []*networkingv1.Ingress) {
-	failures := map[dataplane.Port]error{}
-	for _, port := range p.listIngressPorts(served...) {
-		_, numbers := p.findIngressPort(port.Role)
-		failures[port] = p.ensureRemembered(string(port.Role)+" Ingresses", port, numbers, nil)
-	}
+// publishIngresses writes this node's entry. failures has the ports that are not open.
+func (p *publisher) publishIngresses(ctx context.Context, served []*networkingv1.Ingress, failures map[dataplane.Port]error) {
 	r := p.buildRoster("")
 	losers := ingress.FindConflictLosers(served)
 	for _, in := range served {

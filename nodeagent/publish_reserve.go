@@ -66,7 +66,7 @@ func (p *publisher) findIngressPort(role dataplane.Role) (dataplane.Port, []int3
 	if p.a.o.YieldsPorts {
 		numbers = slices.Compact([]int32{int32(chosen), 0})
 	}
-	return port, numbers
+	return port, p.fixNumbers(port, numbers, nil)
 }
 
 // listReserved returns the ports that a LoadBalancer must leave alone, although they
@@ -96,7 +96,7 @@ func (p *publisher) listReserved(port dataplane.Port) []dataplane.Range {
 func (p *publisher) listNeededByIngress(role dataplane.Role) []int32 {
 	port, numbers := p.findIngressPort(role)
 	if p.open[port] != 0 || len(numbers) == 1 {
-		return []int32{port.Number, p.open[port]}
+		return []int32{port.Number, numbers[0], p.open[port]}
 	}
 	first, err := net.Listen("tcp", net.JoinHostPort(port.Host, strconv.Itoa(int(port.Number))))
 	if err != nil {

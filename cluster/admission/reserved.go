@@ -92,6 +92,7 @@ var clientKeys = []string{
 	api.AnnotationShareHosts,
 	api.AnnotationSkipCanaries,
 	api.AnnotationSkipDefaults,
+	api.AnnotationSkipPortRequests,
 	api.AnnotationStableAddress,
 	api.AnnotationSync,
 	api.AnnotationTier,

@@ -37,15 +37,15 @@ func (a *Agents) ReadHealth(ctx context.Context) ([]api.NodeHealth, error) {
 		return nil, err
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
-	defer cancel()
-
 	reports := make([]api.NodeHealth, len(nodes.Items))
 	var all sync.WaitGroup
 	for i, node := range nodes.Items {
 		all.Go(func() {
 			reports[i] = a.fetchHealth(ctx, node.Name())
 			reports[i].Name = node.Name() // an agent cannot speak for another
+			if node.Meta().Annotations[api.AnnotationSkipPortRequests] != "true" {
+				a.requestPorts(ctx, node.Name(), reports[i].Ports)
+			}
 		})
 	}
 	all.Wait()
@@ -53,6 +53,9 @@ func (a *Agents) ReadHealth(ctx context.Context) ([]api.NodeHealth, error) {
 }
 
 func (a *Agents) fetchHealth(ctx context.Context, node string) api.NodeHealth {
+	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
+	defer cancel()
+
 	if _, err := a.address(ctx, node); err != nil {
 		return api.NodeHealth{Error: err.Error()}
 	}

@@ -1,6 +1,9 @@
 package api
 
-import "time"
+import (
+	"net/netip"
+	"time"
+)
 
 // PathNodeHealth serves a [NodeHealth] for each node, for a GET by an administrator.
 const PathNodeHealth = "/writ/v1/node-health"
@@ -40,6 +43,33 @@ type NodeHealth struct {
 	// Tunnels has the result of a probe of each other node, by name. It is nil if the
 	// agent is too old to send and answer probes.
 	Tunnels map[string]TunnelProbe `json:"tunnels,omitzero"`
+	// Ports are the ports on which the node serves Ingresses. It is nil if the agent is too
+	// old to report them.
+	Ports []PublishedPort `json:"ports,omitzero"`
+}
+
+const (
+	// ProbeHost is the host name for which a node's ingress answers 204 by itself.
+	ProbeHost = "probe.writ.invalid"
+	// AnnotationSkipPortRequests, set to "true" on a Node, keeps the leader from requesting
+	// its published ports.
+	AnnotationSkipPortRequests = "writ.dev/skip-port-requests"
+)
+
+// PublishedPort is the HTTP or HTTPS port of a node.
+type PublishedPort struct {
+	// Scheme is http or https.
+	Scheme string `json:"scheme"`
+	// Address is the IP address and the port that clients use.
+	Address string `json:"address"`
+	// ProxyProtocol lists the clients that must begin with the PROXY protocol.
+	ProxyProtocol []netip.Prefix `json:"proxyProtocol,omitempty"`
+	// OpenError is why the agent cannot open the port.
+	OpenError string `json:"openError,omitempty"`
+	// Requested reports whether the leader has sent a request to the port.
+	Requested bool `json:"requested,omitempty"`
+	// RequestError is why that request failed.
+	RequestError string `json:"requestError,omitempty"`
 }
 
 // TunnelProbe is the result of a round trip through the tunnel to another node. The

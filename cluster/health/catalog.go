@@ -75,6 +75,7 @@ var checks = []Check{
 	{Nodes, "NodeDiskLow", alerting.Warning, confirmed},
 	{Nodes, "RuntimeDown", alerting.Critical, confirmed},
 	{Nodes, "TunnelDown", alerting.Critical, confirmed},
+	{Nodes, portUnreachable, alerting.Critical, confirmed},
 
 	{Certificates, "CertificateExpiring", alerting.Warning, confirmed},
 	{Certificates, "CertificateExpired", alerting.Critical, atOnce},

@@ -85,7 +85,7 @@ type Report struct {
 
 // Evaluate runs all checks. The report has no verdict until [Findings.Conclude].
 func Evaluate(f Facts) Report {
-	return runChecks(f, checkUnread, checkServers, checkNodes, checkTunnels, checkCertificates, checkClocks, checkWorkloads,
+	return runChecks(f, checkUnread, checkServers, checkNodes, checkTunnels, checkPorts, checkCertificates, checkClocks, checkWorkloads,
 		checkIngresses, checkServedIngresses, checkRouteErrors, checkDependencies, checkWorkflows, checkHolds, checkVolumes, checkUnexpectedData, checkBackups, checkAlerts)
 }
 

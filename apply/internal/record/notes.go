@@ -13,12 +13,13 @@ import (
 	"github.com/writ-dev/writ/render"
 )
 
-// These annotations of a Release hold what the next plan needs besides the documents.
+// These annotations of a Release hold what the next plan needs besides the documents. They have
+// no prefix, because a server refuses the annotations of writ.dev that it does not know.
 const (
 	// AnnotationFacts has the facts that the project stated, as JSON.
-	AnnotationFacts = "writ.dev/facts"
+	AnnotationFacts = "writ-facts"
 	// AnnotationWarnings has a digest of each standing warning of the last apply.
-	AnnotationWarnings = "writ.dev/warnings"
+	AnnotationWarnings = "writ-warnings"
 )
 
 // maxWarnings bounds AnnotationWarnings. Further warnings are printed every time.

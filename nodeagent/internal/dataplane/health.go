@@ -38,9 +38,12 @@ func (p *presence) measureAbsence() time.Duration {
 
 // answerHealthCheck tells a load balancer whether to send new traffic to this node.
 func (p *plane) answerHealthCheck(w http.ResponseWriter, _ *http.Request) {
+	fault := p.fault.Load()
 	switch absence := p.agents.measureAbsence(); {
 	case p.cordoned.Load():
 		http.Error(w, "draining", http.StatusServiceUnavailable)
+	case fault != nil && *fault != "":
+		http.Error(w, *fault, http.StatusServiceUnavailable)
 	case absence >= agentPatience:
 		http.Error(w, fmt.Sprintf("the node's agent has been down for %s, so routes and endpoints may be stale", absence.Round(time.Second)), http.StatusServiceUnavailable)
 	default:

@@ -50,6 +50,7 @@ type plane struct {
 
 	apiAddress atomic.Pointer[string]
 	cordoned   atomic.Bool
+	fault      atomic.Pointer[string]
 	agents     presence
 
 	// lifetime ends all that is served, and serving counts it.
@@ -203,6 +204,7 @@ func (p *plane) applyState(s state) error {
 	if s.Routes != nil {
 		p.balancer.noteChange()
 		p.cordoned.Store(s.Routes.Cordoned)
+		p.fault.Store(new(s.Routes.Fault))
 		p.ingress.SetTrust(s.Routes.Trust)
 		p.ingress.Configure(s.Routes.Ingresses, s.Routes.getSecret)
 	}

@@ -57,6 +57,8 @@ type Routes struct {
 	Trust     ingress.Trust                `json:",omitzero"`
 	// Cordoned makes the health check fail.
 	Cordoned bool
+	// Fault, if set, is another reason to fail it.
+	Fault string `json:",omitempty"`
 }
 
 // KeyPair is a certificate and its key, in PEM.

@@ -19,6 +19,8 @@ import (
 	"time"
 
 	networkingv1 "k8s.io/api/networking/v1"
+
+	"github.com/writ-dev/writ/cluster/api"
 )
 
 // Options configure a Proxy. All are required.
@@ -167,6 +169,10 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 	config := p.config.Load()
 	host := normalizeHost((&url.URL{Host: r.Host}).Hostname())
+	if host == api.ProbeHost {
+		w.WriteHeader(http.StatusNoContent)
+		return
+	}
 	if config.answerChallenge(w, host, r.URL.Path) {
 		return
 	}

@@ -86,8 +86,8 @@ A relative --cgroup-parent is below containerd's cgroup on cgroup v1, and beside
 const observeUsage = "allow and record undeclared connections, except in namespaces labeled writ.dev/access-mode=enforce; see 'writ suggest'"
 
 func registerNetworkFlags(f *pflag.FlagSet, n *localcluster.AgentOptions) {
-	f.Uint16Var(&n.HTTPPort, "http-port", 0, "HTTP `port` of Ingresses (default: 80, else 8080, else any)")
-	f.Uint16Var(&n.HTTPSPort, "https-port", 0, "HTTPS `port` of Ingresses (default: 443, else 8443, else any)")
+	f.Uint16Var(&n.HTTPPort, "http-port", 0, "HTTP `port` of Ingresses (default: 80, or 8080 without privileges; only writ up moves on if that is in use)")
+	f.Uint16Var(&n.HTTPSPort, "https-port", 0, "HTTPS `port` of Ingresses (default: 443, or 8443 without privileges; only writ up moves on if that is in use)")
 	f.Func("trusted-proxies", "`ranges` of the HTTP proxies whose X-Forwarded headers Ingresses believe", newRangesParser(&n.Proxies.Headers))
 	f.Func("proxy-protocol-from", "`ranges` of the TCP load balancers that reach Ingresses with the PROXY protocol", newRangesParser(&n.Proxies.ProxyProtocol))
 	f.Func("dns", "DNS server for external host names, as `IP[:PORT]` (default: the host's resolver)", func(text string) error {

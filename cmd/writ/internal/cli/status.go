@@ -33,7 +33,7 @@ On Writ's cluster, each other check is also an alert. Those with a * are critica
   servers       NoQuorum*, ServerUnreachable*, ServerLagging, ServerDiskLow,
                 ServerDiskFull*, MixedVersions, TwoVoters
   nodes         NodeNotReady, AgentUnreachable, NoNodes, NodeCordoned, AgentOutdated,
-                NodePressure, NodeDiskLow, RuntimeDown*, TunnelDown*
+                NodePressure, NodeDiskLow, RuntimeDown*, TunnelDown*, PortUnreachable*
   certificates  CertificateExpiring, CertificateExpired*, CertificateInvalid*,
                 CertificateNotIssued
   clocks        ClockSkew

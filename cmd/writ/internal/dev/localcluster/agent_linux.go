@@ -57,7 +57,7 @@ func serveNode(ctx context.Context, o AgentOptions, id *identity.Identity, volum
 	err = nodeagent.Run(ctx, nodeagent.Options{
 		Name: o.Name, Client: id.Client, Runtime: rt, Dir: o.Dir, HistoryDir: o.historyDir, VolumeDir: volumeDir, TLS: id.ServingTLS(), CA: id.Client.CA(), Logger: o.Logger,
 		APIAddress: id.APIAddress, Address: id.Address, Listen: netip.AddrPortFrom(id.Address, o.Port).String(),
-		Publish: publish.String(), Proxies: &o.Proxies, Ports: o.ports, YieldsPorts: o.yieldsPorts,
+		Publish: publish.String(), Proxies: &o.Proxies, Ports: o.ports, YieldsPorts: o.yieldsPorts, FixedPorts: !o.embedded,
 		HTTPPort: o.HTTPPort, HTTPSPort: o.HTTPSPort, DNSServer: o.DNSServer, MTU: o.MTU, KeepPods: o.Runtime.keepsPods(), LogMaxBytes: o.LogMaxBytes,
 		ShutdownTimeout: o.ShutdownTimeout, ReservedMemory: o.ReservedMemory, DiscountsResume: o.Runtime.ephemeral,
 	})
