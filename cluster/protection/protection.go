@@ -85,8 +85,8 @@ func (r Rules) AdmitsSource(client netip.Addr) bool {
 	return isAllowed && !Contains(r.Deny, client)
 }
 
-// Read returns the protections of an Ingress, and the annotations that are invalid or
-// not enforced. An invalid value never admits more clients than its valid parts.
+// Read returns the protections of an Ingress, and the annotations and paths that are invalid
+// or not enforced. An invalid value never admits more clients than its valid parts.
 func Read(in *networkingv1.Ingress) (Rules, []api.Problem) {
 	r := reader{in: in}
 
@@ -98,6 +98,7 @@ func Read(in *networkingv1.Ingress) (Rules, []api.Problem) {
 	rules.BasicAuth = r.readBasicAuth()
 	rules.SatisfyAny = r.readChoice(keySatisfy, "all", "any") == "any"
 	rules.Redirect = r.readRedirect()
+	r.checkPaths(rules)
 
 	return rules, append(r.problems, listUnsupported(in)...)
 }

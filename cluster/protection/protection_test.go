@@ -3,9 +3,6 @@ package protection
 import (
 	"strings"
 	"testing"
-
-	networkingv1 "k8s.io/api/networking/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // hashes are what htpasswd and openssl passwd make of "sesame".
@@ -67,7 +64,7 @@ func FuzzParseUsers(f *testing.F) {
 }
 
 func TestRead(t *testing.T) {
-	// A key without a domain is one of ingress-nginx. The values are the rejected keys.
+	// The values are the rejected keys.
 	for annotations, want := range map[string]string{
 		"auth-type=basic auth-secret=team/users auth-realm=Staff":          "",
 		"allowlist-source-range=192.0.2.1,2001:db8::/32 satisfy=any":       "",
@@ -100,16 +97,7 @@ func TestRead(t *testing.T) {
 		"konghq.com/plugins=key-auth":                         "plugins",
 		"kubernetes.io/ingress.allow-http=false":              "ingress.allow-http",
 	} {
-		in := &networkingv1.Ingress{ObjectMeta: metav1.ObjectMeta{Namespace: "team"}}
-		for text := range strings.FieldsSeq(annotations) {
-			key, value, _ := strings.Cut(text, "=")
-			if !strings.Contains(key, "/") {
-				key = nginx + key
-			}
-			metav1.SetMetaDataAnnotation(&in.ObjectMeta, key, value)
-		}
-
-		_, problems := Read(in)
+		_, problems := Read(buildIngress(annotations))
 		isRejected := len(problems) == 1 && strings.HasSuffix(problems[0].Path, "/"+want+`"]`)
 		if want == "" && len(problems) > 0 || want != "" && !isRejected {
 			t.Errorf("%s: got %v, want %q", annotations, problems, want)

@@ -49,9 +49,8 @@ func IsForeignAnnotation(key string) bool {
 }
 
 func listUnsupported(in *networkingv1.Ingress) (problems []api.Problem) {
-	ignored := api.SplitList(in.Annotations[AnnotationIgnore])
 	for _, key := range slices.Sorted(maps.Keys(in.Annotations)) {
-		if slices.Contains(ignored, key) || !restrictsAccess(key, in.Annotations[key]) {
+		if isIgnored(in, key) || !restrictsAccess(key, in.Annotations[key]) {
 			continue
 		}
 
@@ -63,6 +62,14 @@ func listUnsupported(in *networkingv1.Ingress) (problems []api.Problem) {
 		})
 	}
 	return problems
+}
+
+func isIgnored(in *networkingv1.Ingress, key string) bool {
+	return slices.Contains(api.SplitList(in.Annotations[AnnotationIgnore]), key)
+}
+
+func isOff(value string) bool {
+	return slices.Contains([]string{"", "false", "off", "none"}, strings.ToLower(value))
 }
 
 func restrictsAccess(key, value string) bool {
