@@ -22,6 +22,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/affinity"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/feature"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/sleep"
 	"github.com/writ-dev/writ/nodeagent/runtime"
@@ -203,8 +204,9 @@ func (n *node) object() (*corev1.Node, error) {
 		}},
 		Status: corev1.NodeStatus{
 			Capacity: resources, Allocatable: allocatable,
-			Addresses:       n.listAddresses(),
-			DaemonEndpoints: corev1.NodeDaemonEndpoints{KubeletEndpoint: corev1.DaemonEndpoint{Port: int32(number)}},
+			Addresses:        n.listAddresses(),
+			DeclaredFeatures: feature.ListNames(),
+			DaemonEndpoints:  corev1.NodeDaemonEndpoints{KubeletEndpoint: corev1.DaemonEndpoint{Port: int32(number)}},
 			Conditions: []corev1.NodeCondition{{
 				Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "AgentReady",
 				Message: "the node agent is ready", LastHeartbeatTime: now, LastTransitionTime: now,

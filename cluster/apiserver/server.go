@@ -152,6 +152,7 @@ func (s *Server) routes() {
 	s.mux.HandleFunc("GET /writ/v1/cluster-info", s.serveClusterInfo)
 	s.addRoute(Route{Pattern: "GET " + api.PathBindingFiles + "{namespace}/{pod}", Serve: s.serveBindingFiles})
 	s.addRoute(Route{Pattern: "GET " + api.PathWorkloadBindings + "{namespace}/{kind}/{name}", Serve: s.serveWorkloadBindings})
+	s.addRoute(Route{Pattern: "GET " + api.PathFeatures, Serve: s.serveFeatures})
 	s.addRoute(Route{Pattern: "GET " + api.PathLogOwner + "{namespace}/{pod}", Serve: s.serveLogOwner})
 	for _, route := range s.o.Routes {
 		s.addRoute(route)

@@ -61,6 +61,9 @@ func Authorize(u User, a Attributes, f Facts) Decision {
 	if u.Node() != "" && (strings.HasPrefix(a.Path, api.PathBindingFiles) || strings.HasPrefix(a.Path, api.PathLogOwner)) {
 		return allow("nodes may do this for their pods") // the handler checks the pod
 	}
+	if a.Path == api.PathFeatures && u.In(GroupAuthenticated) {
+		return allow("every user may read the cluster's features")
+	}
 	if strings.HasPrefix(a.Path, api.PathImages) {
 		return allow("the handler checks the right to the namespace's images")
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/affinity"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/feature"
 )
 
 const upgradeAgent = "restart its agent with the servers' binary"
@@ -44,9 +45,28 @@ func checkNodes(r *Report, f Facts) {
 		r.Nodes = append(r.Nodes, node)
 		checkConditions(r, n)
 		checkAgent(r, node)
-		if newer := findNewerVersion(f.Servers.Members, node.Version); newer != "" && (node.Agent == nil || !node.Agent.Outdated) {
-			r.report("AgentOutdated", nameNode(n.Name), fmt.Sprintf("its agent runs %s, and the servers %s", node.Version, newer), upgradeAgent)
+		if node.Agent == nil || !node.Agent.Outdated {
+			checkAgentRelease(r, f.Servers.Members, n)
 		}
+	}
+}
+
+// checkAgentRelease reports an agent that is older than a server.
+func checkAgentRelease(r *Report, servers []api.MemberStatus, n *corev1.Node) {
+	var missing []string
+	for _, f := range feature.List() {
+		isOnServer := slices.ContainsFunc(servers, func(m api.MemberStatus) bool { return slices.Contains(m.Features, f.Name) })
+		if isOnServer && f.IsMissingOn(n) {
+			missing = append(missing, f.Name)
+		}
+	}
+
+	running := CleanText(n.Status.NodeInfo.KubeletVersion)
+	if len(missing) > 0 {
+		cause := "its agent is older than the servers, and does not enforce these features: " + strings.Join(missing, ", ")
+		r.report("AgentOutdated", nameNode(n.Name), cause, upgradeAgent)
+	} else if newer := findNewerVersion(servers, running); newer != "" {
+		r.report("AgentOutdated", nameNode(n.Name), fmt.Sprintf("its agent runs %s, and the servers %s", running, newer), upgradeAgent)
 	}
 }
 

@@ -14,6 +14,12 @@ func checkServers(r *Report, f Facts) {
 		cause, remedy, _ := strings.Cut(err.Error(), "; ")
 		r.report(NoQuorum, wholeCluster, cause, remedy)
 	}
+
+	mostFeatures := 0
+	for _, m := range s.Members {
+		mostFeatures = max(mostFeatures, len(m.Features))
+	}
+
 	var versions []string
 	for _, m := range s.Members {
 		checkServer(r, m)
@@ -21,7 +27,7 @@ func checkServers(r *Report, f Facts) {
 			continue
 		}
 		version := m.Version
-		if m.Disk == nil { // builds without a version number differ in this
+		if m.Disk == nil || len(m.Features) < mostFeatures { // builds without a version number differ in this
 			version += " (an older release)"
 		}
 		if !slices.Contains(versions, version) {

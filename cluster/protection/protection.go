@@ -37,6 +37,11 @@ const (
 
 var supportedKeys = []string{keyAllow, keyLegacyAllow, keyDeny, keyAuthType, keyAuthSecret, keySecretType, keyRealm, keySatisfy, keyRedirect, keyForceHTTPS}
 
+// ListRestrictingKeys returns the annotations that turn a protection on.
+func ListRestrictingKeys() []string {
+	return []string{keyAllow, keyLegacyAllow, keyDeny, keyAuthType, keyRedirect, keyForceHTTPS}
+}
+
 // Redirect says when HTTP is redirected to HTTPS.
 type Redirect int
 

@@ -31,6 +31,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/custom"
+	"github.com/writ-dev/writ/cluster/feature"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/policy"
 	"github.com/writ-dev/writ/cluster/rbac"
@@ -88,6 +89,9 @@ type Options struct {
 	// BalancerSeed, if set, makes the cluster IP of a LoadBalancer Service depend only on the seed
 	// and the Service's name. A node on loopback derives the Service's address from that IP.
 	BalancerSeed string
+	// ListServers, if set, returns the features of the cluster's servers. It is called for
+	// a write that begins to use a feature, and may ask the other servers.
+	ListServers func() []feature.Server
 	// Logger may be nil.
 	Logger *slog.Logger
 }

@@ -56,6 +56,8 @@ type tx struct {
 	overwrites []overwrite
 	// lastOrphaning is for continueWorkload.
 	lastOrphaning *orphaning
+	// features is read when checkFeatures first needs it.
+	features *api.FeatureSupport
 }
 
 type groupKind struct{ group, kind string }
@@ -264,6 +266,9 @@ func (t *tx) run(ops []op) ([]outcome, []error) {
 		}
 		if errs[i] == nil {
 			errs[i] = t.escalation(o)
+		}
+		if errs[i] == nil {
+			errs[i] = t.checkFeatures(o)
 		}
 		refused = refused || errs[i] != nil
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/feature"
 )
 
 // ReasonNoNode is the status reason of the local node's pods while the server runs without
@@ -57,7 +58,7 @@ func resetStatuses(ctx context.Context, c api.Client, node string) error {
 		fields string
 		reset  func(status map[string]any)
 	}{
-		{api.Node, "metadata.name=" + node, resetReadyConditions},
+		{api.Node, "metadata.name=" + node, resetNode},
 		{api.Pod, "spec.nodeName=" + node, resetPod},
 		{api.ReplicaSet, "", resetWorkload},
 		{api.ReplicationController, "", resetWorkload},
@@ -90,6 +91,13 @@ func resetStatuses(ctx context.Context, c api.Client, node string) error {
 		}
 	}
 	return nil
+}
+
+// resetNode also declares the features of the agent, which is part of this binary, so that
+// an earlier release's report refuses no write before the agent has registered.
+func resetNode(status map[string]any) {
+	resetReadyConditions(status)
+	status["declaredFeatures"] = feature.ListNames()
 }
 
 func resetReadyConditions(status map[string]any) {

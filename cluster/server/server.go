@@ -53,6 +53,7 @@ import (
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/feature"
 	"github.com/writ-dev/writ/cluster/internal/imagestore"
 	"github.com/writ-dev/writ/cluster/internal/issuance"
 	"github.com/writ-dev/writ/cluster/internal/membership"
@@ -265,6 +266,8 @@ type parts struct {
 	creds    *auth.Credentials
 	peers    *membership.Peers
 	registry *registry.Registry
+	// member is set by serve, before the API answers.
+	member *membership.Member
 
 	// kubeconfigMu guards the kubeconfig files and the fields below.
 	kubeconfigMu sync.Mutex
@@ -299,7 +302,11 @@ func (s *Server) openParts(ctx context.Context, r reach) (*parts, error) {
 	}
 	atomicfile.RemoveLeftovers(s.o.Data)
 	atomicfile.RemoveLeftovers(s.pkiDir())
-	if p.registry, err = registry.New(registry.Options{Store: p.state, Proposer: p.node, ProposeNodePort: s.o.ProposeNodePort, BalancerSeed: s.o.BalancerSeed, Logger: s.o.Logger}); err == nil {
+	p.registry, err = registry.New(registry.Options{
+		Store: p.state, Proposer: p.node, ProposeNodePort: s.o.ProposeNodePort, BalancerSeed: s.o.BalancerSeed, Logger: s.o.Logger,
+		ListServers: func() []feature.Server { return p.member.ListServers(context.Background()) }, // each request has a timeout
+	})
+	if err == nil {
 		err = s.openCredentials(p)
 	}
 	if err != nil {
@@ -338,6 +345,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, p *parts) error {
 		System: p.registry.As(registry.System), ElectionTimeout: s.o.ElectionTimeout, Version: s.o.Version, Logger: s.o.Logger,
 		WriteVolumes: volumes.WriteBackup,
 	})
+	p.member = member
 	nodeHealth := apiserver.Route{Pattern: "GET " + api.PathNodeHealth, Serve: nodes.ServeHealth, AdminOnly: true}
 	front, err := apiserver.New(apiserver.Options{
 		Registry: p.registry, Credentials: p.creds, Version: s.o.Version, Audit: s.audit,
@@ -382,6 +390,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, p *parts) error {
 	})
 	g.Go(func() error { return member.Run(ctx) })
 	g.Go(func() error { return member.SyncImages(ctx) })
+	g.Go(func() error { return member.TrackFeatures(ctx) })
 	g.Go(func() error { return tendCollector(ctx, p.node) })
 	renew := func() error { return s.renewCertificates(p) }
 	g.Go(func() error { return s.repeatTask(ctx, certificatesEvery, "renew certificates", renew) })

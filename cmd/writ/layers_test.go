@@ -39,7 +39,7 @@ var layers = []group{
 	{name: "stdlib", folders: "stdlib"},
 
 	{name: "model", isPure: true, folders: listFolders("cluster", `
-		access admission affinity alerting api binding builtin custom diff disruption envvar expression object
+		access admission affinity alerting api binding builtin custom diff disruption envvar expression feature object
 		ownership podsecurity podstate policy protection quota rbac reference schedule structural volume
 		internal/blueprint internal/index internal/indexset`)},
 	{name: "generators", folders: "cluster/builtin/gen", mayImport: "model"},

@@ -79,7 +79,12 @@ func (m *Member) putMember(w http.ResponseWriter, r *http.Request) error {
 		return newRefusal(http.StatusConflict, "the leader cannot reach this server at %s: %v; check --listen, --advertise and the firewall", peer.Address, err)
 	}
 	_ = c.Close()
-	return writeOutcome(w, change(r.Context(), peer))
+
+	err = change(r.Context(), peer)
+	if err == nil && r.Method != http.MethodPut {
+		m.recordFeatures(r.Context()) // either server may fail right after the join
+	}
+	return writeOutcome(w, err)
 }
 
 // reportRemoval tells a server to stop, once its removal is certain to be committed.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/consensus"
+	"github.com/writ-dev/writ/cluster/feature"
 	"github.com/writ-dev/writ/cluster/metrics"
 )
 
@@ -31,6 +32,7 @@ func (m *Member) servePeer(w http.ResponseWriter, r *http.Request) error {
 func (m *Member) describeSelf(digest bool) api.MemberStatus {
 	view := m.o.Store.View()
 	s := api.MemberStatus{Version: m.o.Version, Revision: view.Revision(), Disk: m.measureDisk(), Time: time.Now()}
+	s.Features = feature.ListNames()
 	s.Term, _ = m.o.Node.Position()
 	s.CertificateExpires, _ = m.o.Credentials.Expiry()
 	s.ExternalCertificateExpires = m.o.Credentials.ExternalExpiry()
