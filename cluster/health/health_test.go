@@ -15,6 +15,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/feature"
 	"github.com/writ-dev/writ/cluster/volume"
 )
 
@@ -243,4 +244,16 @@ func TestAlertRules(t *testing.T) {
 			expectFindings(t, f, test.want)
 		})
 	}
+}
+
+func TestMembersThatLackFeatures(t *testing.T) {
+	f := newHealthyFacts()
+	f.Servers.Members[0].Features = feature.ListNames()
+	expectFindings(t, f, "MixedVersions cluster, AgentOutdated node n")
+
+	for i := range f.Servers.Members {
+		f.Servers.Members[i].Features = feature.ListNames()
+	}
+	f.Nodes[0].Status.DeclaredFeatures = feature.ListNames()
+	expectFindings(t, f, "")
 }
