@@ -20,6 +20,9 @@ func (writBackend) servesWritKinds() bool                { return true }
 func (writBackend) getInlineLimit() int                  { return 3 << 20 }
 func (writBackend) trustsRecord(object.Key, string) bool { return true }
 func (writBackend) compileBundle(ctx context.Context, p *planner) error {
+	if err := p.checkFeatures(ctx); err != nil {
+		return err
+	}
 	return p.expandStoredOperators(ctx)
 }
 
