@@ -44,6 +44,11 @@ type Cluster struct {
 // Close closes idle connections.
 func (c *Cluster) Close() { c.Direct.Close() }
 
+// ReadFeatures lets a plan for Writ's cluster check the features that it uses.
+func (c *Cluster) ReadFeatures(ctx context.Context) (*api.FeatureSupport, error) {
+	return c.Direct.ReadFeatures(ctx)
+}
+
 // String names the cluster for prompts and messages.
 func (c *Cluster) String() string { return c.name }
 
