@@ -80,6 +80,9 @@ func TestCheck(t *testing.T) {
 	}
 	withNode := func(node *corev1.Node) *api.FeatureSupport { return Summarize(nil, []*corev1.Node{node}) }
 
+	unreserved := buildNode("n1", "8Gi")
+	unreserved.Status.NodeInfo.KubeletVersion = "v0.0.0-20270102070302-558b67279d0f"
+
 	// The columns are for a new feature of agents, a released one, and a new feature of servers.
 	for name, c := range map[string]struct {
 		support *api.FeatureSupport
@@ -93,6 +96,7 @@ func TestCheck(t *testing.T) {
 		"unknown server":    {Summarize([]Server{{Address: "s1", IsUnknown: true}}, nil), [3]string{"unreachable server s1", "unreachable", "unreachable"}},
 		"current agent":     {withNode(buildNode("n1", "8Gi", ListNames()...)), [3]string{}},
 		"558b6727 agent":    {withNode(buildNode("n1", "7Gi")), [3]string{"node n1", "", ""}},
+		"without a reserve": {withNode(unreserved), [3]string{"node n1", "", ""}},
 		"9bdf54c agent":     {withNode(buildNode("n1", "8Gi")), [3]string{"node n1", "node n1", ""}},
 		"Node but no agent": {withNode(new(corev1.Node)), [3]string{}},
 	} {
@@ -130,7 +134,7 @@ func TestTableHasEveryNewField(t *testing.T) {
 	for line := range strings.Lines(string(released)) {
 		words := strings.Fields(line)
 		for _, name := range words[1:] {
-			known[words[0]+" "+name] = true
+			known[words[0]+"."+name] = true
 		}
 	}
 	for _, path := range derivedFields {
@@ -149,7 +153,7 @@ func TestTableHasEveryNewField(t *testing.T) {
 	}
 }
 
-// checkFields requires that each field is known by its path, or by its type and name.
+// checkFields requires that each field is known as "Kind path", which covers all below it, or as "Type.name".
 func checkFields(t *testing.T, known map[string]bool, typ reflect.Type, prefix string) {
 	for typ.Kind() == reflect.Pointer || typ.Kind() == reflect.Slice || typ.Kind() == reflect.Map {
 		typ = typ.Elem()
@@ -165,7 +169,7 @@ func checkFields(t *testing.T, known map[string]bool, typ reflect.Type, prefix s
 		case f.Anonymous && name == "":
 			checkFields(t, known, f.Type, prefix)
 		case name == "metadata", name == "-", known[prefix+name]:
-		case known[typ.Name()+" "+name]:
+		case known[typ.Name()+"."+name]:
 			checkFields(t, known, f.Type, prefix+name+".")
 		default:
 			t.Errorf("an older server lacks the field %s%s; add it to a feature in the table", prefix, name)

@@ -54,9 +54,10 @@ func (f Feature) IsMissingOn(node *corev1.Node) bool {
 		return !slices.Contains(status.DeclaredFeatures, f.Name)
 	}
 
-	// Release 558b6727 was the first to reserve memory. An agent that reserves none may be older.
+	// Release 558b6727 was the first to reserve memory, which also identifies a build without a version.
 	reservesMemory := status.Allocatable.Memory().Cmp(*status.Capacity.Memory()) < 0
-	return !f.predatesReports || !reservesMemory
+	is558b6727 := reservesMemory || strings.Contains(status.NodeInfo.KubeletVersion, "-558b6727")
+	return !f.predatesReports || !is558b6727
 }
 
 // Summarize returns what a cluster supports whose leader has this version.
