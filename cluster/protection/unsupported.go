@@ -68,10 +68,6 @@ func isIgnored(in *networkingv1.Ingress, key string) bool {
 	return slices.Contains(api.SplitList(in.Annotations[AnnotationIgnore]), key)
 }
 
-func isOff(value string) bool {
-	return slices.Contains([]string{"", "false", "off", "none"}, strings.ToLower(value))
-}
-
 func restrictsAccess(key, value string) bool {
 	switch key {
 	case "kubernetes.io/ingress.allow-http":
