@@ -297,6 +297,11 @@ $(NODE)/bin/netpol: $(wildcard .ci/kube/netpol/*) | $(NODE)/bin/coredns
 	cd .ci/kube/netpol && $(GO) build -o $@ . && touch $@
 $(NODE)/busybox.tar: .ci/kube/busybox.sh | $(NODE)/bin/coredns
 	$< $@
+$(NODE)/traefik/bin/traefik: | $(NODE)/bin/coredns
+	micromamba create -y -q -p $(NODE)/traefik -c conda-forge 'traefik=3.7'
+GATEWAY_MODULE := sigs.k8s.io/gateway-api@v1.5.1
+$(NODE)/gateway-api: | $(NODE)/bin/coredns
+	cd / && $(GO) mod download $(GATEWAY_MODULE) && install -D -m 644 -t $@ "$$($(GO) list -m -f '{{.Dir}}' $(GATEWAY_MODULE))"/config/crd/standard/*.yaml
 # The test replaces this image's /usr/bin/writ with the binary under test.
 $(NODE)/sync.tar: .ci/image.sh | $(NODE)/bin/coredns $(TOOLS)/helm
 	IMAGE_TOOLS=$(TOOLS) $< /bin/false writ:base $@
@@ -313,7 +318,7 @@ kube-node applications databases: shop-modules control-plane $(BIN)/shop/docker-
 kube-node applications: $(if $(WRIT_FULL),$(NODE)/cloudnative-pg/manager)
 
 .PHONY: kube-node
-kube-node: kubectl ## Test with pods on a confined Kubernetes node (needs root, Debian, cgroup v1 and micromamba).
+kube-node: kubectl $(NODE)/traefik/bin/traefik $(NODE)/gateway-api ## Test with pods on a confined Kubernetes node (needs root, Debian, cgroup v1 and micromamba).
 	$(call runSuites,kube-node) $(KUBE_FLAGS)
 
 APPLICATION_IMAGES := $(SYSTEMTEST)/testdata/applications/images

@@ -12,19 +12,9 @@ import (
 	"github.com/writ-dev/writ/render"
 )
 
-// featureReader is a client that may have an older leader at its other end.
-type featureReader interface {
-	ReadFeatures(context.Context) (*api.FeatureSupport, error)
-}
-
 // checkFeatures refuses the documents and the settings of the release that the cluster cannot
 // enforce yet. A current leader would refuse them in the dry run, but an older one may not.
 func (p *planner) checkFeatures(ctx context.Context) error {
-	reader, isRemote := p.client.(featureReader)
-	if !isRemote {
-		return nil
-	}
-
 	release, err := p.draftReleaseSettings()
 	if err != nil {
 		return err
@@ -34,9 +24,9 @@ func (p *planner) checkFeatures(ctx context.Context) error {
 		return nil
 	}
 
-	support, err := reader.ReadFeatures(ctx)
-	if err != nil {
-		return err
+	support := p.facts.ReadFeatures().Value
+	if support == nil {
+		return p.facts.Err()
 	}
 
 	var list diag.List

@@ -249,7 +249,7 @@ func (p *pass) compute(ctx context.Context) (*apply.Plan, error) {
 	o, m := p.buildPlanOptions(), &mover{pass: p}
 	o.Mover = m
 	p.recorder = newRecorder(p.client, o)
-	plan, err := apply.Compute(ctx, p.recorder, p.rendering.Bundle, o)
+	plan, err := apply.Compute(ctx, p.recorder.expose(), p.rendering.Bundle, o)
 	if p.source.Status.Awaiting = m.awaited[:min(len(m.awaited), maxAwaited)]; m.failure != nil {
 		return nil, fmt.Errorf("%w: %w", errMovesUnknown, m.failure)
 	}

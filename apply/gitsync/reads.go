@@ -11,7 +11,6 @@ import (
 	"sync"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/version"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/internal/facts"
@@ -80,6 +79,20 @@ type recorder struct {
 
 var _ request.BatchLister = (*recorder)(nil)
 
+// remoteRecorder is the recorder of a client that can ask its server about itself.
+type remoteRecorder struct {
+	*recorder
+	facts.RemoteClient
+}
+
+// expose returns the client to plan with.
+func (r *recorder) expose() api.Client {
+	if remote, ok := r.Client.(facts.RemoteClient); ok {
+		return remoteRecorder{r, remote}
+	}
+	return r
+}
+
 func newRecorder(c api.Client, o apply.Options) *recorder {
 	return &recorder{
 		Client:  c,
@@ -138,14 +151,6 @@ func (r *recorder) Kinds(ctx context.Context) ([]api.Kind, error) {
 	defer r.mu.Unlock()
 	r.reads.kinds = r.mergeAnswer(r.reads.kinds, summarizeKinds(kinds, err))
 	return kinds, err
-}
-
-// Version implements [facts.VersionClient].
-func (r *recorder) Version(ctx context.Context) (version.Info, error) {
-	if versioned, ok := r.Client.(facts.VersionClient); ok {
-		return versioned.Version(ctx)
-	}
-	return version.Info{}, nil
 }
 
 func (r *recorder) recordObject(k object.Key, answer string) {

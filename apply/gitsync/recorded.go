@@ -40,7 +40,7 @@ func (p *pass) findRecordedCandidate(ctx context.Context) (*candidate, error) {
 func (p *pass) computeFromRecord(ctx context.Context) (*apply.Plan, error) {
 	o := p.buildReleaseOptions(p.rendering.Namespace, p.rendering.Release)
 	p.recorder = newRecorder(p.client, o)
-	plan, err := apply.ComputeRemainder(ctx, p.recorder, p.made.digest, o)
+	plan, err := apply.ComputeRemainder(ctx, p.recorder.expose(), p.made.digest, o)
 	if err != nil {
 		return nil, err
 	}

@@ -31,10 +31,10 @@ func (p *pass) repairDrift(ctx context.Context) error {
 
 	options := p.buildReleaseOptions(namespace, name)
 	reader := newRecorder(p.client, options)
-	plan, err := apply.ComputeRepair(ctx, reader, bundle, options)
+	plan, err := apply.ComputeRepair(ctx, reader.expose(), bundle, options)
 	if err == nil && bundle != nil && len(listUnexplainedRestarts(plan)) > 0 {
 		// This version of Writ compiles the bundle differently, which needs approval.
-		plan, err = apply.ComputeRepair(ctx, reader, nil, options)
+		plan, err = apply.ComputeRepair(ctx, reader.expose(), nil, options)
 	}
 	if err != nil {
 		return err

@@ -77,7 +77,7 @@ programs and environments. Each environment is a separate release. All fields ar
     services:                              # those that Writ cannot read from the cluster
       bank/ledger: {selector: {app: ledger}, ports: ["80:8080"]}
     callers:                               # sources that Writ does not manage
-      nginx: {namespace: ingress, selector: {app: nginx}, routes: true}
+      edge: {namespace: traefik, selector: {app: traefik}, routes: true}
       scraper: {namespace: monitoring, to: ["web:9090"]}
     prometheus:                            # compiles metrics and alerts; {} for the defaults
       url: https://mimir.example.com/prom  # or service: NAMESPACE/[https:]NAME:PORT[/PREFIX]
@@ -85,6 +85,11 @@ programs and environments. Each environment is a separate release. All fields ar
       tenant: shop                         # sent in tenantHeader, by default X-Scope-OrgID
       namespace: monitoring                # of the pods that scrape; selector has their labels
       labels: {release: stack}             # by which it selects monitors and rules
+    facts:                                 # what a plan cannot find out about the cluster
+      ingressClasses: {edge: k8s.io/ingress-nginx}  # their controllers; default is for no class
+      mesh: none                           # or istio, istio-ambient, linkerd
+      meshNamespace: istio-system          # of its control plane
+      podSecurity: baseline                # in namespaces without a label for it
   copies:                                  # for apply --copy and up --context; an environment can add to it
     host: ${name}-${copy}.preview.example  # their Ingress hosts; default: ${copy}.${host}
     share: [provider/s3, Secret/login]     # what they may use of the environment

@@ -10,6 +10,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/version"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
@@ -48,6 +49,9 @@ func (c *Cluster) Close() { c.Direct.Close() }
 func (c *Cluster) ReadFeatures(ctx context.Context) (*api.FeatureSupport, error) {
 	return c.Direct.ReadFeatures(ctx)
 }
+
+// Version lets a plan compare its charts with the cluster.
+func (c *Cluster) Version(ctx context.Context) (version.Info, error) { return c.Direct.Version(ctx) }
 
 // String names the cluster for prompts and messages.
 func (c *Cluster) String() string { return c.name }

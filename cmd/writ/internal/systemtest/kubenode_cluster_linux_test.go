@@ -107,3 +107,15 @@ func (n *kubeNode) startDNS() {
 	n.run("kubectl create --validate=false -f /run/node/dns.yaml")
 	n.await("ready=1", "kubectl -n kube-system get deployment coredns -o jsonpath=ready={.status.readyReplicas}")
 }
+
+// traefikAddress is the cluster IP in traefik.yaml.
+const traefikAddress = "10.96.0.80"
+
+// startTraefik installs the Gateway API, and starts Traefik as the default Ingress controller.
+func (n *kubeNode) startTraefik(parts string) {
+	must(n.t, os.Symlink(filepath.Join(parts, "traefik", "bin", "traefik"), "/run/node/traefik"))
+	n.run("kubectl create --validate=false -f " + filepath.Join(parts, "gateway-api"))
+	n.run("kubectl wait crd --all --for=condition=Established --timeout=3m")
+	n.run("kubectl create --validate=false -f /run/node/traefik.yaml")
+	n.run("kubectl wait gatewayclass/traefik --for=condition=Accepted --timeout=3m")
+}

@@ -48,6 +48,7 @@ func TestKubeNode(t *testing.T) {
 	pushSyncController(t, filepath.Join(parts, "sync.tar"))
 	pushStandIns(t, findShopParts(t), tutorialImages)
 	node.startDNS()
+	node.startTraefik(parts)
 
 	testManual(t, node.kubeconfig) // the tutorial ends before a script installs the sync controller
 	t.Run("commands", func(t *testing.T) { testKubernetesCommands(t, node.kubeconfig) })

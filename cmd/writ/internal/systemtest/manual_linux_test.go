@@ -97,6 +97,9 @@ func TestTutorialHasNoUntestedOutput(t *testing.T) {
 // tutorials are the pages that need Kubernetes, with the name that each gives its context.
 var tutorials = map[string]string{"tutorial": "my-cluster", "tutorial-macos-windows": "kind-kind"}
 
+// routesGuide continues the tutorial before its clean-up.
+const routesGuide = "kubernetes-routes"
+
 var tutorialImages = []standIn{{"python.tar", "library/python:3.13-slim", v1.Config{Env: []string{standInPath}}}}
 
 // testManual runs the tutorials against the Kubernetes cluster of kubeconfig, and each
@@ -111,7 +114,18 @@ func testManual(t *testing.T, kubeconfig string) {
 
 			r.runCommand("mkdir ~/.kube && kubectl config view --flatten --kubeconfig "+kubeconfig+" >~/.kube/config", "", "")
 			r.runCommand("kubectl config rename-context test "+tutorials[name], "...\n", "")
-			r.followText(readPage(t, name))
+			r.runCommand("export EDGE="+traefikAddress, "", "")
+
+			text := readPage(t, name)
+			if name == "tutorial" {
+				const cleanUp = "\n## Clean up\n"
+				steps, end, hasEnd := strings.Cut(text, cleanUp)
+				if !hasEnd {
+					t.Fatalf("the tutorial has no heading %q", cleanUp)
+				}
+				text = steps + readPage(t, routesGuide) + end
+			}
+			r.followText(text)
 		})
 	}
 
@@ -119,7 +133,7 @@ func testManual(t *testing.T, kubeconfig string) {
 	must(t, err)
 	for _, file := range pages {
 		name := strings.TrimSuffix(filepath.Base(file), ".md")
-		if tutorials[name] != "" || name == platformGuide || name == developGuide || !markedBlock.MatchString(readPage(t, name)) {
+		if tutorials[name] != "" || slices.Contains([]string{platformGuide, developGuide, routesGuide}, name) || !markedBlock.MatchString(readPage(t, name)) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
