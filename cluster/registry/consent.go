@@ -68,7 +68,7 @@ func (t *tx) stageConsent(dependency object.Object) error {
 // renewConsent lets a writer who controls both ends of a Dependency recreate its
 // workload, or recreate or redirect its Service. It revives nothing that an Offer ended.
 func (t *tx) renewConsent(rewritten map[object.Key]bool) error {
-	for _, o := range slices.Collect(t.each(api.Group, api.DependencyKind.Kind, "")) {
+	for _, o := range t.listNearbyDependencies(rewritten) {
 		d, err := api.Decode[api.Dependency](o)
 		if err != nil || d.Status.Consent == nil || d.Spec.Target.Class != "" {
 			continue
@@ -100,7 +100,7 @@ func (t *tx) warnAboutOffer(o outcome) []string {
 		return nil
 	}
 	var warnings []string
-	for dependency := range t.each(api.Group, api.DependencyKind.Kind, "") {
+	for _, dependency := range t.listNearbyDependencies(map[object.Key]bool{o.key: true}) {
 		d, err := api.Decode[api.Dependency](dependency)
 		if err != nil || t.revision(dependency.Key()) == 0 {
 			continue

@@ -22,8 +22,9 @@ func (t *tx) listMissingApprovals(outs []outcome) (missing []api.MissingApproval
 		return nil
 	}
 
-	for _, d := range access.ListDependencies(view{t}, "") {
-		if d.Status.Consent == nil || len(d.Status.Consent.Services) == 0 {
+	for _, o := range t.listNearbyDependencies(written) {
+		d, err := api.Decode[api.Dependency](o)
+		if err != nil || d.Status.Consent == nil || len(d.Status.Consent.Services) == 0 {
 			continue
 		}
 		consent, refusal := access.DecideConsent(view{t}, d)

@@ -1,8 +1,6 @@
 package registry
 
 import (
-	"slices"
-
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -16,7 +14,7 @@ func (t *tx) restoreConsent(outs []outcome) error {
 		return nil
 	}
 
-	for _, o := range slices.Collect(t.each(api.Group, api.DependencyKind.Kind, "")) {
+	for _, o := range t.listNearbyDependencies(offers) {
 		d := access.RestoreConsent(view{t}, o, offers)
 		if d == nil {
 			continue

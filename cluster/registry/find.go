@@ -51,6 +51,11 @@ func (r *Registry) chooseTerm(s *selector, namespace string) (object.Term, bool)
 	if node, ok := s.findNode(); ok && s.kind.Kind == api.Pod.Kind {
 		terms = append(terms, index.ByNode(node))
 	}
+	for _, field := range s.fields {
+		if !s.kind.Custom && field.Operator != selection.NotEquals && field.Field == api.FieldRefersTo {
+			terms = append(terms, selectReferrers(field.Value))
+		}
+	}
 	requirements, _ := s.labels.Requirements()
 	for _, requirement := range requirements {
 		if value, exact := s.labels.RequiresExactMatch(requirement.Key()); exact && namespace != "" {

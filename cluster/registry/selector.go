@@ -71,6 +71,9 @@ func (s *selector) hasValue(o object.Object, name, value string) bool {
 		g, err := api.Decode[api.Grant](o)
 		return err == nil && g.Spec.Concerns(value)
 	}
+	if name == api.FieldRefersTo && !s.kind.Custom {
+		return selectReferrers(value).Matches(o)
+	}
 	return s.field(o, name) == value
 }
 
@@ -84,8 +87,10 @@ var fieldNames = map[string][]string{
 	"Namespace": {"status.phase"},
 	"Job":       {"status.successful"},
 	"Grant":     {"spec.nodes"},
-	// Who declares it.
-	"Dependency": {"spec.consumer.kind", "spec.consumer.name"},
+	"Release":   {api.FieldRefersTo},
+	"Service":   {api.FieldRefersTo},
+	// Who declares it, and where it leads.
+	"Dependency": {"spec.consumer.kind", "spec.consumer.name", api.FieldRefersTo},
 }
 
 func (s *selector) selectable(name string) bool {

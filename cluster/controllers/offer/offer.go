@@ -16,6 +16,7 @@ import (
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/internal/index"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
@@ -104,12 +105,12 @@ func updateConsumers(ctx context.Context, c api.Client, k object.Key) error {
 	if offer == nil {
 		return err
 	}
-	dependencies, err := c.List(ctx, api.DependencyKind, api.ListOptions{})
+	dependencies, err := controller.Find(ctx, c, api.DependencyKind, "", index.ByOffer(string(offer.UID)))
 	if err != nil {
 		return err
 	}
 	var consumers []api.OfferConsumer
-	for _, o := range dependencies.Items {
+	for _, o := range dependencies {
 		d, consents := readConsents(o)
 		for _, consent := range consents {
 			consumer := api.OfferConsumer{Workload: access.NameConsumer(d), UID: consent.ConsumerUID, Phase: d.Status.Phase}

@@ -139,3 +139,18 @@ var addressField = newField(func(o object.Object) []string {
 
 // ByGrantedAddress selects the Grants that name a pod's address.
 func ByGrantedAddress(ip string) object.Term { return object.Term{Field: addressField, Value: ip} }
+
+var offerField = newField(func(o object.Object) []string {
+	return readTyped(o, func(d *api.Dependency) (uids []string) {
+		if d.Status.Consent == nil {
+			return nil
+		}
+		for _, service := range d.Status.Consent.Services {
+			uids = append(uids, service.OfferUID)
+		}
+		return uids
+	})
+})
+
+// ByOffer selects the Dependencies whose recorded consent names an Offer.
+func ByOffer(uid string) object.Term { return object.Term{Field: offerField, Value: uid} }
