@@ -112,6 +112,11 @@ func editAtRandom(random *rand.Rand, namespace string, docs map[string]string) {
 
 func parseDocuments(t testing.TB, docs ...string) *render.Bundle {
 	t.Helper()
+	return bundle(t, convertToJSON(t, docs)...)
+}
+
+func convertToJSON(t testing.TB, docs []string) []string {
+	t.Helper()
 	converted := make([]string, len(docs))
 	for i, doc := range docs {
 		text, err := yaml.YAMLToJSON([]byte(strings.ReplaceAll(doc, "\t", " ")))
@@ -120,7 +125,7 @@ func parseDocuments(t testing.TB, docs ...string) *render.Bundle {
 		}
 		converted[i] = string(text)
 	}
-	return bundle(t, converted...)
+	return converted
 }
 
 // newRunningWorld has a node and the controllers that lead to Grants. It needs a synctest bubble.

@@ -129,7 +129,13 @@ func (documents) Eval(_ context.Context, p lang.Program) (*lang.Result, error) {
 
 func bundle(t testing.TB, docs ...string) *render.Bundle {
 	t.Helper()
+	return bundleIn(t, "", docs...)
+}
+
+func bundleIn(t testing.TB, namespace string, docs ...string) *render.Bundle {
+	t.Helper()
 	b, err := render.Render(t.Context(), render.Options{
+		Namespace:  namespace,
 		FS:         fstest.MapFS{"app.json": {Data: []byte(strings.Join(docs, "\n"))}},
 		Entry:      "app.json",
 		Evaluators: map[render.Language]lang.Evaluator{render.YAML: documents{}},

@@ -207,6 +207,9 @@ func (cm *commit) prepare(ctx context.Context) error {
 	for _, o := range cm.plan.Objects {
 		keys = append(keys, o.Key)
 	}
+	if err := cm.release.ReadClaims(ctx, cm.client, keys); err != nil {
+		return err
+	}
 	if err := cm.live.expect(ctx, keys); err != nil {
 		return err
 	}

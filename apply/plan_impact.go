@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
@@ -40,34 +41,26 @@ func (it *item) mayChangeAccess() bool {
 // compareDeclaredAccess compares the connections that Writ's cluster allows before
 // and after the plan. It reads only what the user may read.
 func (p *planner) compareDeclaredAccess(ctx context.Context) (opened, closed []Access, err error) {
-	touched, changesClass := map[string]bool{}, false
+	touched := map[string]bool{}
 	for _, it := range p.items {
-		switch {
-		case !it.mayChangeAccess():
-		case hasKind(it.Key, api.Namespace):
-			touched[it.Key.Name] = true
-		default:
-			touched[it.Key.Namespace], changesClass = true, changesClass || it.Key.Namespace == ""
+		if it.mayChangeAccess() {
+			touched[api.FindScope(it.Key)] = true
 		}
 	}
 	if len(touched) == 0 {
 		return nil, nil, nil
 	}
-	r := &accessReader{client: p.client, listed: map[object.Key]bool{}}
-	if err := r.read(ctx, true, p.listNamespaces(), api.DependencyKind, api.Service, api.Namespace, api.ServiceInstanceKind, api.ServiceClassKind, api.BlueprintKind); err != nil {
+
+	r, err := p.readNeighborhood(ctx, touched)
+	if r == nil && err == nil {
+		r, err = p.readAllDependencies(ctx, touched)
+	}
+	if err != nil {
 		return nil, nil, err
 	}
-	ends := p.buildComparison(r.objects).listEnds(func(namespace string) bool { return changesClass || touched[namespace] })
-	seesAll := r.canList(api.DependencyKind, "")
-	if !seesAll { // the status of their Offers names the other consumers
-		delete(touched, "")
-		ends = append(ends, slices.Sorted(maps.Keys(touched))...)
-	}
-	if err := r.read(ctx, len(ends) > maxScopedLists, ends, slices.Concat([]api.Kind{api.Service, api.OfferKind, api.NetworkPolicy}, api.Workloads)...); err != nil {
-		return nil, nil, err
-	}
+
 	c := p.buildComparison(r.objects)
-	if !seesAll {
+	if r.missesCallers {
 		c.hidesDependencies = func(namespace string) bool { return !r.canList(api.DependencyKind, namespace) }
 	}
 	return c.compareDeclared(func(service object.Key) bool { return !r.canList(api.OfferKind, service.Namespace) })
@@ -77,8 +70,9 @@ func (p *planner) compareDeclaredAccess(ctx context.Context) (opened, closed []A
 const maxScopedLists = 4
 
 // listEnds returns the namespaces of the Dependencies that have an end in a touched
-// one. No other Dependency can change.
-func (c *accessComparison) listEnds(isTouched func(namespace string) bool) (ends []string) {
+// scope. No other Dependency can change.
+func (c *accessComparison) listEnds(touched map[string]bool) (ends []string) {
+	isTouched := func(namespace string) bool { return touched[namespace] || touched[api.ClusterScope] }
 	for _, state := range []access.State{buildState(c.before), buildState(c.after)} {
 		for _, d := range access.ListDependencies(state, "") {
 			namespaces := []string{d.Namespace}
@@ -131,6 +125,8 @@ type accessReader struct {
 	listed map[object.Key]bool
 	// includesHooks is set if no later read is compared with this one.
 	includesHooks bool
+	// missesCallers says that the Dependencies of some namespaces are not readable.
+	missesCallers bool
 }
 
 func (r *accessReader) canList(k api.Kind, namespace string) bool {
@@ -140,25 +136,65 @@ func (r *accessReader) canList(k api.Kind, namespace string) bool {
 // read lists kinds in some namespaces. If everywhere is set, it first tries all namespaces at once.
 func (r *accessReader) read(ctx context.Context, everywhere bool, namespaces []string, kinds ...api.Kind) error {
 	for _, k := range kinds {
-		scopes := namespaces
-		if !k.Namespaced {
-			scopes = []string{""}
-		} else if everywhere {
-			scopes = append([]string{""}, namespaces...)
-		}
-		for _, namespace := range scopes {
-			if _, tried := r.listed[k.Key(namespace, "")]; tried || r.canList(k, namespace) {
-				continue
+		if everywhere || !k.Namespaced {
+			if err := r.readKind(ctx, k, []string{""}); err != nil {
+				return err
 			}
-			list, err := r.client.List(ctx, k, api.ListOptions{Namespace: namespace})
-			if r.listed[k.Key(namespace, "")] = err == nil; err == nil {
-				r.objects = append(r.objects, slices.DeleteFunc(slices.Clone(list.Items), r.isTransient)...)
-			} else if !apierrors.IsForbidden(err) && !apierrors.IsNotFound(err) {
-				return fmt.Errorf("read %s: %w", k.Resource, err)
+		}
+		if k.Namespaced {
+			if err := r.readKind(ctx, k, namespaces); err != nil {
+				return err
 			}
 		}
 	}
 	return nil
+}
+
+// readKind lists a kind in the namespaces where that has not been tried.
+func (r *accessReader) readKind(ctx context.Context, k api.Kind, namespaces []string) error {
+	var requests []api.ListOptions
+	for _, namespace := range namespaces {
+		if _, tried := r.listed[k.Key(namespace, "")]; !tried && !r.canList(k, namespace) {
+			r.listed[k.Key(namespace, "")] = false
+			requests = append(requests, api.ListOptions{Namespace: namespace})
+		}
+	}
+
+	permitted, err := r.collect(ctx, k, requests)
+	for _, o := range permitted {
+		r.listed[k.Key(o.Namespace, "")] = true
+	}
+	return err
+}
+
+// collect sends list requests concurrently, keeps their objects, and returns the requests
+// that were permitted.
+func (r *accessReader) collect(ctx context.Context, k api.Kind, requests []api.ListOptions) (permitted []api.ListOptions, _ error) {
+	lists := make([]*api.List, len(requests))
+	var group errgroup.Group
+	group.SetLimit(maxConcurrentReads)
+	for i, o := range requests {
+		group.Go(func() error {
+			list, err := r.client.List(ctx, k, o)
+			if err == nil {
+				lists[i] = list
+			} else if !apierrors.IsForbidden(err) && !apierrors.IsNotFound(err) {
+				return fmt.Errorf("read %s: %w", k.Resource, err)
+			}
+			return nil
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+
+	for i, list := range lists {
+		if list != nil {
+			permitted = append(permitted, requests[i])
+			r.objects = append(r.objects, slices.DeleteFunc(slices.Clone(list.Items), r.isTransient)...)
+		}
+	}
+	return permitted, nil
 }
 
 // isTransient reports whether o is a hook or is made from a workload's template. These

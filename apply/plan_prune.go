@@ -54,6 +54,9 @@ func (p *planner) prune(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if err := p.release.ReadClaims(ctx, p.client, []object.Key{k}); err != nil {
+			return err
+		}
 		terminating := !live.IsZero() && live.Meta().DeletionTimestamp != ""
 		switch holder := p.findRival(k, live); {
 		case live.IsZero() || live.Key() != k || terminating && len(listOperatorFinalizers(live)) == 0, p.isTakenBack(live):

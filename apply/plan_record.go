@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"path"
 	"slices"
 
 	"github.com/writ-dev/writ/apply/internal/hook"
@@ -15,6 +16,25 @@ func readRelease(ctx context.Context, c api.Client, o Options, namespaces ...str
 	b := o.Target.backend()
 	target := record.Target{IsTransactional: b.isTransactional(), Trusts: b.trustsRecord}
 	return record.Read(ctx, c, api.ReleaseKind.Key(o.Namespace, o.Release), target, namespaces...)
+}
+
+// readOtherReleases reads the releases that may list the plan's objects, and those that
+// the plan may continue. See listFormerReleases.
+func (p *planner) readOtherReleases(ctx context.Context) error {
+	var names []string
+	if p.release.Object.IsZero() {
+		names = append(names, p.options.Release)
+	}
+	for _, former := range p.options.FormerReleases {
+		names = append(names, path.Base(former))
+	}
+
+	for _, name := range names {
+		if err := p.release.ReadNamed(ctx, p.client, name); err != nil {
+			return err
+		}
+	}
+	return p.release.ReadClaims(ctx, p.client, p.keys())
 }
 
 // buildHandover returns the record of another release once the plan has adopted its objects.

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/fields"
 
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
@@ -66,7 +67,8 @@ type Release struct {
 	Holder
 	// UIDs are those of the inventory.
 	UIDs map[object.Key]string
-	// Others has, by object, the other releases that list it. See FindHolder.
+	// Others has, by object, the other releases that list it. It is complete for the keys
+	// that ReadClaims was given. See FindHolder.
 	Others map[object.Key][]*Holder
 	// Neighbors are the other readable releases of the namespace.
 	Neighbors []*Holder
@@ -79,56 +81,134 @@ type Release struct {
 
 	// listed has the releases that were read, as "namespace/name".
 	listed map[string]bool
+	// scopes are those whose referrers were read. It is nil if there is nothing more to read.
+	scopes map[string]bool
 	key    object.Key
 	target Target
 }
 
-// Read reads all releases and picks the named one. For namespaces, see listNearbyReleases.
+// Read reads a release and its neighbors. Unless the server can select releases by what they
+// list, it reads all others too. For namespaces, see listNearbyReleases.
 func Read(ctx context.Context, c api.Client, key object.Key, target Target, namespaces ...string) (*Release, error) {
+	r := &Release{UIDs: map[object.Key]string{}, Others: map[object.Key][]*Holder{}, listed: map[string]bool{}, key: key, target: target}
+	list, err := r.listFirst(ctx, c, namespaces)
+	if err != nil {
+		return nil, err
+	}
+
+	r.ClusterRevision = list.Revision
+	if err := r.addReleases(ctx, c, list.Items); err != nil {
+		return nil, err
+	}
+
+	r.listed[key.Namespace+"/"+key.Name] = true
+	for _, i := range r.Spec.Inventory {
+		r.UIDs[ItemKey(i)] = i.UID
+	}
+	return r, nil
+}
+
+// listFirst returns the smallest list that has the release and its neighbors.
+func (r *Release) listFirst(ctx context.Context, c api.Client, namespaces []string) (*api.List, error) {
+	if r.target.IsTransactional {
+		list, ok, err := request.ListReferrers(ctx, c, api.ReleaseKind, []string{r.key.Namespace})
+		if ok || err != nil {
+			r.scopes = map[string]bool{r.key.Namespace: true}
+			return list, err
+		}
+	}
+
 	list, err := c.List(ctx, api.ReleaseKind, api.ListOptions{})
-	isConfined := apierrors.IsForbidden(err)
-	if isConfined {
-		list, err = listNearbyReleases(ctx, c, key, namespaces)
+	r.MayMissOthers = apierrors.IsForbidden(err)
+	if r.MayMissOthers {
+		list, err = listNearbyReleases(ctx, c, r.key, namespaces)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read releases: %w", err)
 	}
+	return list, nil
+}
 
-	r := &Release{UIDs: map[object.Key]string{}, Others: map[object.Key][]*Holder{}, ClusterRevision: list.Revision, key: key, target: target}
-	r.MayMissOthers = isConfined
-	r.listed = map[string]bool{key.Namespace + "/" + key.Name: true}
-	for _, item := range list.Items {
-		r.listed[item.Namespace()+"/"+item.Name()] = true
-		isOwn, annotations := item.Name() == key.Name && item.Namespace() == key.Namespace, item.Meta().Annotations
+// ReadClaims reads the other releases that may list some objects.
+func (r *Release) ReadClaims(ctx context.Context, c api.Client, keys []object.Key) error {
+	if r.scopes == nil {
+		return nil
+	}
+
+	var unread []string
+	for _, k := range keys {
+		if scope := api.FindScope(k); !r.scopes[scope] {
+			r.scopes[scope] = true
+			unread = append(unread, scope)
+		}
+	}
+
+	list, ok, err := request.ListReferrers(ctx, c, api.ReleaseKind, unread)
+	if err != nil {
+		return err
+	}
+	if !ok {
+		r.scopes = nil
+		return r.readSelected(ctx, c, "")
+	}
+	return r.addReleases(ctx, c, list.Items)
+}
+
+// ReadNamed reads the releases of all namespaces that have a name.
+func (r *Release) ReadNamed(ctx context.Context, c api.Client, name string) error {
+	if r.scopes == nil {
+		return nil
+	}
+	return r.readSelected(ctx, c, fields.OneTermEqualSelector("metadata.name", name).String())
+}
+
+func (r *Release) readSelected(ctx context.Context, c api.Client, fieldSelector string) error {
+	list, err := c.List(ctx, api.ReleaseKind, api.ListOptions{FieldSelector: fieldSelector})
+	if err != nil {
+		return fmt.Errorf("read releases: %w", err)
+	}
+	return r.addReleases(ctx, c, list.Items)
+}
+
+// addReleases records the releases that have not been read before.
+func (r *Release) addReleases(ctx context.Context, c api.Client, items []object.Object) (err error) {
+	for _, item := range items {
+		name := item.Namespace() + "/" + item.Name()
+		if r.listed[name] {
+			continue
+		}
+		r.listed[name] = true
+
+		isOwn := item.Name() == r.key.Name && item.Namespace() == r.key.Namespace
+		annotations := item.Meta().Annotations
 		switch damage := annotations[AnnotationDamaged]; {
 		case isOwn && (damage != "" || annotations[api.AnnotationIncomplete] != ""):
 			// On Kubernetes, only Get fails for the one and finds the UIDs of the other.
 			if item, err = c.Get(ctx, item.Key()); err != nil {
-				return nil, fmt.Errorf("read releases: %w", err)
+				return fmt.Errorf("read releases: %w", err)
 			}
 		case damage != "":
-			r.Warnings = append(r.Warnings, fmt.Sprintf("release %s/%s is ignored: %s", item.Namespace(), item.Name(), damage))
+			r.Warnings = append(r.Warnings, fmt.Sprintf("release %s is ignored: %s", name, damage))
 		}
+
 		decoded, err := api.Decode[api.Release](item)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if isOwn {
 			r.Object, r.Spec = item, decoded.Spec
 			continue
 		}
+
 		h := &Holder{Object: item, Spec: decoded.Spec}
-		if item.Namespace() == key.Namespace && annotations[AnnotationDamaged] == "" {
+		if item.Namespace() == r.key.Namespace && annotations[AnnotationDamaged] == "" {
 			r.Neighbors = append(r.Neighbors, h)
 		}
 		for _, i := range decoded.Spec.Inventory {
 			r.Others[ItemKey(i)] = append(r.Others[ItemKey(i)], h)
 		}
 	}
-	for _, i := range r.Spec.Inventory {
-		r.UIDs[ItemKey(i)] = i.UID
-	}
-	return r, nil
+	return nil
 }
 
 // listNearbyReleases lists the releases in a release's namespace and, where that is
