@@ -192,6 +192,9 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 	if err := p.backend.compileBundle(ctx, p); err != nil {
 		return nil, err
 	}
+	if err := p.readOtherReleases(ctx); err != nil {
+		return nil, err
+	}
 	p.recorded = p.bundle
 	if p.origins, err = p.findOrigins(ctx, b); err != nil {
 		return nil, err
