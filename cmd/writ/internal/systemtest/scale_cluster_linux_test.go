@@ -68,11 +68,15 @@ func mustParse(b *testing.B, text string) object.Object {
 	return o
 }
 
-// generateGraph returns services that each depend on up to six earlier ones.
-func generateGraph(b *testing.B, services, replicas int, tag string) (objects []object.Object) {
+func generateGraph(b *testing.B, services, replicas int, tag string) []object.Object {
+	return generateGraphIn(b, "default", services, replicas, tag)
+}
+
+// generateGraphIn returns services that each depend on up to six earlier ones.
+func generateGraphIn(b *testing.B, namespace string, services, replicas int, tag string) (objects []object.Object) {
 	random := rand.New(rand.NewPCG(1, 1))
 	add := func(apiVersion, kind, name, spec string) {
-		objects = append(objects, mustParse(b, fmt.Sprintf(`{"apiVersion": %q, "kind": %q, "metadata": {"namespace": "default", "name": %q}, "spec": {%s}}`, apiVersion, kind, name, spec)))
+		objects = append(objects, mustParse(b, fmt.Sprintf(`{"apiVersion": %q, "kind": %q, "metadata": {"namespace": %q, "name": %q}, "spec": {%s}}`, apiVersion, kind, namespace, name, spec)))
 	}
 	for i := range services {
 		name := fmt.Sprint("s", i)
@@ -111,9 +115,13 @@ func (c *scaleCluster) applyGraph(services, replicas int, tag string) {
 }
 
 func (c *scaleCluster) writeGraph(services, replicas int, tag string) {
-	items, err := json.MarshalIndent(generateGraph(c.b, services, replicas, tag), "", " ")
+	c.writeObjects(c.project, generateGraph(c.b, services, replicas, tag))
+}
+
+func (c *scaleCluster) writeObjects(dir string, objects []object.Object) {
+	items, err := json.MarshalIndent(objects, "", " ")
 	c.check(err)
-	c.check(os.WriteFile(filepath.Join(c.project, "graph.json"), fmt.Appendf(nil, `{"apiVersion": "v1", "kind": "List", "items": %s}`, items), 0o644))
+	c.check(os.WriteFile(filepath.Join(dir, "graph.json"), fmt.Appendf(nil, `{"apiVersion": "v1", "kind": "List", "items": %s}`, items), 0o644))
 }
 
 // rollOut applies the graph and waits until all its pods are new and available.
