@@ -298,7 +298,7 @@ $(NODE)/bin/netpol: $(wildcard .ci/kube/netpol/*) | $(NODE)/bin/coredns
 $(NODE)/busybox.tar: .ci/kube/busybox.sh | $(NODE)/bin/coredns
 	$< $@
 $(NODE)/traefik/bin/traefik: | $(NODE)/bin/coredns
-	micromamba create -y -q -p $(NODE)/traefik -c conda-forge 'traefik=3.7'
+	micromamba create -y -q -p $(NODE)/traefik -c conda-forge 'traefik=3.7.1'
 GATEWAY_MODULE := sigs.k8s.io/gateway-api@v1.5.1
 $(NODE)/gateway-api: | $(NODE)/bin/coredns
 	cd / && $(GO) mod download $(GATEWAY_MODULE) && install -D -m 644 -t $@ "$$($(GO) list -m -f '{{.Dir}}' $(GATEWAY_MODULE))"/config/crd/standard/*.yaml

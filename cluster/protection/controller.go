@@ -58,6 +58,13 @@ func ReadsAnnotation(controller, key string) bool {
 	return false
 }
 
+// IsEmulatedByTraefik reports whether Traefik 3.7 acts on a restriction of ingress-nginx when
+// it serves that controller's class.
+func IsEmulatedByTraefik(key string) bool {
+	emulated := []string{keyAllow, keyLegacyAllow, keyAuthType, nginx + "auth-url", nginx + "auth-signin", nginx + "auth-response-headers"}
+	return slices.Contains(emulated, key)
+}
+
 // ListRestrictions returns the annotations of a route that restrict who may reach it, and
 // the annotations that only demand HTTPS. It omits what AnnotationIgnore lists.
 func ListRestrictions(annotations map[string]string) (access, https []string) {
@@ -69,7 +76,8 @@ func ListRestrictions(annotations map[string]string) (access, https []string) {
 		case slices.Contains(ignored, key) || (!isSupported && !restrictsAccess(key, value)):
 		case demandsHTTPS(key, value):
 			https = append(https, key)
-		case !isSupported || slices.Contains([]string{keyAllow, keyLegacyAllow, keyDeny, keyAuthType}, key):
+		case key == keyRedirect || key == keyForceHTTPS: // it is off
+		case !isSupported || slices.Contains(ListRestrictingKeys(), key):
 			access = append(access, key)
 		}
 	}

@@ -3,6 +3,7 @@ package facts
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	networkingv1 "k8s.io/api/networking/v1"
 
@@ -87,4 +88,12 @@ func (s *Set) FindGateway(namespace, name string) Gateway {
 	found.ClassName = reference.Node{Value: found.Gateway.Value.Tree()}.Text("spec.gatewayClassName")
 	found.Class = s.Get(object.Key{Group: GatewayGroup, Kind: "GatewayClass", Name: found.ClassName})
 	return found
+}
+
+// HasTraefik reports whether the cluster is known to have Traefik, by its class or its kinds.
+func (s *Set) HasTraefik() bool {
+	isTraefiks := func(class object.Object) bool {
+		return strings.HasPrefix(reference.Node{Value: class.Tree()}.Text("spec.controller"), "traefik.io/")
+	}
+	return slices.ContainsFunc(s.List(api.IngressClass, "").Value, isTraefiks) || s.Serves("traefik.io", "Middleware").Value
 }

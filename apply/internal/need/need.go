@@ -37,6 +37,8 @@ type need struct {
 
 var table = []need{
 	{name: "protection", severity: Protective, checkObject: checkProtection},
+	{name: "nginx-on-traefik", severity: Protective, checkObject: checkNginxOnTraefik},
+	{name: "passwords", checkObject: checkPasswords},
 	{name: "https", checkObject: checkRedirect},
 	{name: "ingress-controller", onlyKubernetes: true, checkObject: checkIngressController},
 	{name: "gateway", checkObject: checkGateways},

@@ -24,6 +24,7 @@ const (
 	nginx    = "k8s.io/ingress-nginx"
 	traefik  = "traefik.io/ingress-controller"
 
+	admins        = `{apiVersion: v1, kind: Secret, metadata: {namespace: d, name: admins}, data: {auth: YTpi}}`
 	pods          = `{apiVersion: apps/v1, kind: Deployment, metadata: {namespace: d, name: web}, spec: {template: {spec: {priorityClassName: high, containers: [{name: c}]}}}}`
 	route         = `{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {namespace: d, name: web, annotations: {%s}}, spec: {hostnames: [a.shop.example], parentRefs: [{namespace: g, name: edge}]}}`
 	gateway       = `{apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {namespace: g, name: edge}, spec: {gatewayClassName: c, listeners: [{name: web, %s}]}}`
@@ -166,7 +167,12 @@ func TestEveryNeed(t *testing.T) {
 	byTraefik := list(formatClass("main", traefik, false))
 
 	rows := map[string]row{
-		"protection":         {list(formatIngress("main", password)), byNginx, byTraefik, traefik + " ignores nginx.ingress.kubernetes.io/auth-type"},
+		"protection": {list(formatIngress("main", password)), byNginx, byTraefik, traefik + " ignores nginx.ingress.kubernetes.io/auth-type"},
+		"nginx-on-traefik": {
+			list(formatIngress("main", password), byNginx[0], formatClass("other", traefik, true)), list(admins), nil,
+			"Secret admins does not exist, so Traefik",
+		},
+		"passwords":          {list(formatIngress("main", password), byNginx[0]), list(admins), list(strings.Replace(admins, "auth:", "users:", 1)), "has no passwords, so nobody"},
 		"https":              {list(formatIngress("main", `nginx.ingress.kubernetes.io/ssl-redirect: "true"`)), byNginx, byTraefik, "plain HTTP"},
 		"ingress-controller": {list(formatIngress("main", "")), byNginx, list(formatClass("other", nginx, true)), "name one of the classes other"},
 		"gateway": {
@@ -247,6 +253,11 @@ func TestNeighbours(t *testing.T) {
 		{"Writ's ingress", "protection", situation{documents: protected, isWrit: true}, "met"},
 		{"Traefik on Writ", "protection", situation{documents: protected, cluster: list(formatClass("main", traefik, false)), isWrit: true}, "unmet"},
 		{"on a route", "protection", situation{documents: list(fmt.Sprintf(route, password))}, "unmet"},
+
+		{"deny list", "nginx-on-traefik", situation{documents: list(formatIngress("main", "nginx.ingress.kubernetes.io/denylist-source-range: 192.0.2.0/24")), cluster: both}, "unknown"},
+		{"empty allow list", "nginx-on-traefik", situation{documents: list(formatIngress("main", `nginx.ingress.kubernetes.io/allowlist-source-range: ""`)), cluster: both}, "unmet"},
+		{"miscased type", "nginx-on-traefik", situation{documents: list(formatIngress("main", strings.Replace(password, "basic", "Basic", 1)), admins), cluster: both}, "unmet"},
+		{"Secret of the release", "nginx-on-traefik", situation{documents: append(protected, admins), cluster: both}, "met"},
 
 		{"no Gateway", "gateway", situation{documents: routed, cluster: list(accepted)}, "unmet"},
 		{"no GatewayClass", "gateway", situation{documents: routed, cluster: list(fmt.Sprintf(gateway, everyone))}, "unmet"},

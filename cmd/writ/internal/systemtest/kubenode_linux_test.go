@@ -32,7 +32,7 @@ import (
 // A script's kubeconfig selects its own namespace, $NS. The images are busybox:1 to
 // busybox:3, those of the shop, and the sync controller's, writ:test; scripts may
 // push others to $REGISTRY. Git repositories in $GIT_ROOT are served at $GIT_URL,
-// with the certificate in the file $GIT_CA. The hosts of startOutside exist.
+// with the certificate in the file $GIT_CA. Traefik answers at $EDGE. The hosts of startOutside exist.
 func TestKubeNode(t *testing.T) {
 	testenv.RequireSuite(t, "kube-node")
 	parts := testenv.RequireInstalled(t, "kube-node")
@@ -57,7 +57,7 @@ func TestKubeNode(t *testing.T) {
 	t.Run("traffic", func(t *testing.T) { testTraffic(t, prepareKubeTrafficCluster(t, node)) })
 
 	params := harness.ConfigureScripts(t, "testdata/kubenode", map[string]string{
-		"TARGET": "kube", "REGISTRY": mirror, "WRIT_REGISTRY_MIRRORS": "*=" + mirror,
+		"TARGET": "kube", "EDGE": traefikAddress, "REGISTRY": mirror, "WRIT_REGISTRY_MIRRORS": "*=" + mirror,
 		"GIT_ROOT": gitRoot, "GIT_URL": "https://example.com", "GIT_CA": gitCA,
 		"GIT_AUTHOR_NAME": "test", "GIT_AUTHOR_EMAIL": "test@example.com",
 		"GIT_COMMITTER_NAME": "test", "GIT_COMMITTER_EMAIL": "test@example.com",
