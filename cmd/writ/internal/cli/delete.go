@@ -26,6 +26,8 @@ With --env, RELEASE defaults to that environment's.
 
 --copy removes a temporary copy of an environment, with its namespace and data, and --expired
 all copies that are past their expiry. With --env, only that environment's copies count.
+A copy in an existing namespace is found through --copy-namespace or the context's namespace.
+Its removal leaves that namespace and the other objects in it.
 
 The keep annotations are:
 
@@ -49,7 +51,7 @@ The keep annotations are:
 			if deletion.expired || cmd.Flags().Changed("copy") {
 				return a.deleteCopies(cmd, args, deletion, o)
 			}
-			if err := rejectFlags(cmd, "--%s needs --copy", "ignore-not-found"); err != nil {
+			if err := rejectFlags(cmd, "--%s needs --copy", "ignore-not-found", "copy-namespace"); err != nil {
 				return err
 			}
 

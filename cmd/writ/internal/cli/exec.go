@@ -49,6 +49,8 @@ the server's own pod.`,
 				return terminal.Usagef("--local needs a command, as in: writ exec %s --local -- npm run dev", o.Target)
 			case cmd.Flags().Changed("copy"):
 				o.Copy = &copyRequest
+			case copyRequest.Namespace != "":
+				return terminal.UsageError("--copy-namespace needs --copy")
 			}
 
 			source.Environments = a.cluster.Environments

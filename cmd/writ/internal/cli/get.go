@@ -25,6 +25,7 @@ type getOptions struct {
 
 func (a *app) getCmd() *cobra.Command {
 	var o getOptions
+	var copyNamespace string
 	cmd := &cobra.Command{
 		Use:   "get KIND[/NAME] [NAME...]",
 		Short: "Display cluster resources",
@@ -60,7 +61,10 @@ does not say whether the pods are still healthy.`,
 				o.output, o.wide = "", true
 			}
 			if args[0] == "copies" || args[0] == "copy" {
-				return a.getCopies(cmd, args[1:], o.output)
+				return a.getCopies(cmd, args[1:], copyNamespace, o.output)
+			}
+			if err := rejectFlags(cmd, "--%s is only for 'writ get copies'", "copy-namespace"); err != nil {
+				return err
 			}
 			isReport := slices.Contains([]string{"access", "alert", "alerts", "refused", "usage"}, args[0])
 			if isReport && (o.watch || !slices.Contains([]string{"", "json", "yaml"}, o.output)) {
@@ -106,6 +110,7 @@ does not say whether the pods are still healthy.`,
 	}
 	a.outputFlag(cmd, &o.output, "wide", "name", "jsonpath=TEMPLATE")
 	a.namespaceFlag(cmd, &o.namespace)
+	registerCopyNamespace(cmd, &copyNamespace, "for copies, look only for the copy that runs in this existing `namespace`")
 	a.targetFlag(cmd)
 	allNamespacesFlag(cmd, &o.allNamespaces)
 	cmd.Flags().BoolVarP(&o.watch, "watch", "w", false, "after listing, print each change until interrupted")

@@ -92,6 +92,9 @@ func (a *app) openTransferSite(cmd *cobra.Command, flags *transferFlags, dir str
 	if cmd.Flags().Changed("copy") {
 		return site.OpenCopy(cmd.Context(), a.cluster, p, flags.copy)
 	}
+	if err := rejectFlags(cmd, "--%s needs --copy", "copy-namespace"); err != nil {
+		return transfer.Site{}, err
+	}
 	return site.Open(cmd.Context(), a.cluster, p)
 }
 

@@ -48,6 +48,7 @@ project automatically. For kubectl, use the printed kubeconfig.
 With --context, which also works on macOS and Windows, run a temporary copy of the environment
 in that kubeconfig context instead. Deliver the images, forward the public ports to this
 machine, test whether the cluster enforces NetworkPolicies, and remove the copy on Ctrl-C.
+If you may not create namespaces, the copy runs in the context's namespace.
 
 Without a registry, images are loaded into kind, k3d, minikube, Docker Desktop, OrbStack,
 Rancher Desktop or Colima. For any other cluster, set WRIT_IMAGE_LOADER to a command that
@@ -134,6 +135,7 @@ it.`,
 
 	f.StringVar(&a.cluster.Context, "context", "", "run a temporary copy in this kubeconfig context, instead of in a local cluster")
 	a.completeContext(cmd)
+	registerCopyNamespace(cmd, &remote.Namespace, "with --context, the existing `namespace` to run the copy in (default: a new one, or the context's if you may not create any)")
 	f.BoolVar(&remote.CreateShared, "create-shared", false, "with --context, "+createSharedUsage)
 	f.StringVar(&remote.BusyBox, "busybox", "busybox:1", "with --context, the `image` that tests NetworkPolicies and runs a new project's placeholder")
 	return cmd
@@ -168,7 +170,7 @@ func checkUpFlags(cmd *cobra.Command, o localcluster.Options, context string, lo
 
 	switch {
 	case !cmd.Flags().Changed("context"):
-		return rejectFlags(cmd, "--%s needs --context", "create-shared", "busybox")
+		return rejectFlags(cmd, "--%s needs --context", "create-shared", "busybox", "copy-namespace")
 	case context == "":
 		return terminal.UsageError("--context is empty; 'kubectl config get-contexts' lists the names")
 	}

@@ -41,6 +41,8 @@ const lifetime = 24 * time.Hour
 
 // Options are the flags of writ up that apply to a context.
 type Options struct {
+	// Namespace is as in copies.Request. If it is empty, copies.ChooseNamespace decides.
+	Namespace                  string
 	Select                     subset.Options
 	Timeout                    time.Duration
 	Watch, UntilReady          bool
@@ -128,7 +130,7 @@ func (s *session) end(ctx context.Context, outcome error) error {
 	return cmp.Or(s.remove(context.WithoutCancel(ctx)), outcome)
 }
 
-// inspectCluster finds out the type of the cluster, and how it gets images.
+// inspectCluster finds out the type of the cluster, how it gets images, and where the copy may run.
 func (s *session) inspectCluster(ctx context.Context) error {
 	f := &s.connector
 	if f.Kubeconfig == "" && len(client.KubeconfigFromEnv()) == 0 { // not the cluster of a local writ up
@@ -160,7 +162,11 @@ func (s *session) inspectCluster(ctx context.Context) error {
 		}
 	}
 	s.UI.StepOnce("cluster", c.String())
-	return nil
+
+	if s.options.Namespace == "" {
+		s.options.Namespace, err = copies.ChooseNamespace(ctx, s.UI, c)
+	}
+	return err
 }
 
 // nameCopy returns the same name for each run in a directory, so that a run resumes the copy
@@ -182,7 +188,8 @@ func (s *session) loadCopy(ctx context.Context, p *project.Project) (*copies.Cop
 	s.unpinEnvironment(p)
 
 	c, err := copies.Load(ctx, s.connector, p, copies.Request{
-		Name: s.nameCopy(p.Dir), Select: s.options.Select, Lifetime: lifetime, CreateShared: s.options.CreateShared, Unpublished: true,
+		Name: s.nameCopy(p.Dir), Namespace: s.options.Namespace, Select: s.options.Select,
+		Lifetime: lifetime, CreateShared: s.options.CreateShared, Unpublished: true,
 	})
 	if err != nil {
 		return nil, err
@@ -369,7 +376,7 @@ func (s *session) formatClusterFlags() string {
 }
 
 func (s *session) formatRemoval() string {
-	return "writ delete --copy " + s.copy.Namespace + s.formatClusterFlags()
+	return s.copy.FormatRemoval() + s.formatClusterFlags()
 }
 
 func (s *session) printUsage() {
@@ -387,6 +394,11 @@ func (s *session) remove(ctx context.Context) error {
 	if err := s.lock.Remove(ctx, s.UI, s.copy.Cluster, deploy.Options{Timeout: max(s.options.Timeout, minTimeout)}); err != nil {
 		return err
 	}
-	s.UI.Step("removed", "namespace %s", s.copy.Namespace)
+
+	if s.copy.IsGuest {
+		s.UI.Step("removed", "the copy from namespace %s", s.copy.Namespace)
+	} else {
+		s.UI.Step("removed", "namespace %s", s.copy.Namespace)
+	}
 	return nil
 }

@@ -51,7 +51,7 @@ func Apply(ctx context.Context, f deploy.Connector, p *project.Project, r Reques
 	})
 }
 
-// Claim locks the copy, and first creates its namespace if there is none. That follows a dry run
+// Claim locks the copy, and first creates its mark if there is none. That follows a dry run
 // and its confirmation, so that a copy which cannot be applied leaves nothing. patience is that
 // of acquireLock.
 func (c *Copy) Claim(ctx context.Context, o deploy.Options, patience time.Duration) (*Lock, error) {
@@ -111,7 +111,7 @@ func (c *Copy) awaitUsableMark(ctx context.Context, timeout time.Duration) (*Mar
 	}
 
 	c.ui.Step("waiting", "for the removal of the earlier copy to end")
-	if err := awaitNamespaceDeletion(ctx, c.Cluster.Direct, m, timeout); err != nil {
+	if err := awaitMarkDeletion(ctx, c.Cluster.Direct, m, timeout); err != nil {
 		return nil, err
 	}
 	return readMark(ctx, c.Cluster.Direct, c.Identity)
@@ -119,7 +119,7 @@ func (c *Copy) awaitUsableMark(ctx context.Context, timeout time.Duration) (*Mar
 
 // create returns isNew false if another push has been faster.
 func (c *Copy) create(ctx context.Context, o deploy.Options) (_ *Mark, isNew bool, _ error) {
-	preview, err := c.plan(ctx, o.Options, true)
+	preview, err := c.plan(ctx, o.Options, nil)
 	if err != nil {
 		if m, _ := readMark(ctx, c.Cluster.Direct, c.Identity); m != nil { // that has failed the plan
 			return m, false, nil
@@ -132,16 +132,19 @@ func (c *Copy) create(ctx context.Context, o deploy.Options) (_ *Mark, isNew boo
 		return nil, false, err
 	}
 
-	m := &Mark{Format: markFormat, Identity: c.Identity, Claims: []string{}}
+	m := &Mark{Format: markFormat, Identity: c.Identity}
+	if !c.IsGuest {
+		m.Claims = []string{}
+	}
 	c.renew(m)
-	namespace, err := encodeNamespace(object.Object{}, m, c.namespaceLabels)
+	holder, err := encodeHolder(object.Object{}, m, c.holderLabels)
 	if err != nil {
 		return nil, false, err
 	}
-	_, err = c.Cluster.Direct.Create(ctx, namespace)
+	_, err = c.Cluster.Direct.Create(ctx, holder)
 	isNew = err == nil
 	if !isNew && !apierrors.IsAlreadyExists(err) {
-		return nil, false, explainNamespaceError("create", c.Identity, err)
+		return nil, false, explainMarkError("create", c.Identity, err)
 	}
 
 	m, err = readMark(ctx, c.Cluster.Direct, c.Identity)
@@ -170,7 +173,7 @@ func (c *Copy) Begin(ctx context.Context, lock *Lock, o deploy.Options) (*deploy
 		c.warnOnce("a removal of the copy did not finish, so its delete hooks may have run, and its data may be gone")
 	}
 
-	change, err := c.plan(ctx, o.Options, false)
+	change, err := c.plan(ctx, o.Options, lock.mark)
 	if err == nil {
 		err = change.Confirm(o)
 	}
@@ -180,7 +183,8 @@ func (c *Copy) Begin(ctx context.Context, lock *Lock, o deploy.Options) (*deploy
 
 	c.renew(lock.mark)
 	lock.mark.recordClaims(change.Plan)
-	return change, writeMark(ctx, c.Cluster.Direct, lock.mark, c.namespaceLabels)
+	lock.mark.Generated = c.generated
+	return change, writeMark(ctx, c.Cluster.Direct, lock.mark, c.holderLabels)
 }
 
 // Record stores how an apply has ended, and returns its error or that of storing it.

@@ -49,7 +49,8 @@ func (c *Copy) checkRoutes(ctx context.Context, kind api.Kind, hosts []string) e
 
 	for _, route := range routes.Items {
 		for _, host := range isolate.ListHosts(render.Document{Object: route}) {
-			if route.Namespace() != c.Namespace && slices.Contains(hosts, host) {
+			isOwn := route.Namespace() == c.Namespace && (!c.IsGuest || route.Meta().Labels[isolate.Label] == c.label || route.Controller() != nil)
+			if !isOwn && slices.Contains(hosts, host) {
 				hint := "choose another name for the copy, or give this environment its own copies.host in " + render.ProjectFile
 				return newError(hint, "the host %s belongs to %s in namespace %s; nothing was applied", host, formatName(route), route.Namespace())
 			}

@@ -1,12 +1,14 @@
 // Package copies manages temporary copies of an environment, on either target.
 //
-// A copy is a namespace with a [Mark], and one release in it. The mark is written when the
-// namespace is created, so whatever a killed client leaves can be listed and removed. Every
+// A copy is one release and a [Mark], in a namespace that it either owns or is a guest in. The
+// mark is written first, so whatever a killed client leaves can be listed and removed. Every
 // change happens under the copy's [Lock]. Nothing outside the namespace is ever owned, changed or
-// deleted, and the namespace is deleted only if all that is in it is the copy's.
+// deleted. An owned namespace is deleted only if all that is in it is the copy's, and a guest
+// never changes its namespace or the other objects there.
 package copies
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"regexp"
@@ -32,8 +34,38 @@ type Identity struct {
 	Name        string `json:"name"`
 	Project     string `json:"project"`
 	Environment string `json:"environment,omitempty"`
-	// Namespace is also the name of the copy's release.
-	Namespace string `json:"namespace"`
+	Namespace   string `json:"namespace"`
+	// IsGuest says that the namespace is somebody else's.
+	IsGuest bool `json:"guest,omitempty"`
+	// Release is set for a guest. The release of any other copy has the name of its namespace.
+	Release string `json:"release,omitempty"`
+}
+
+func (id Identity) getReleaseName() string { return cmp.Or(id.Release, id.Namespace) }
+
+// GetHostNamespace returns the Request.Namespace that leads to the copy.
+func (id Identity) GetHostNamespace() string {
+	if id.IsGuest {
+		return id.Namespace
+	}
+	return ""
+}
+
+// FormatRemoval returns the command that removes the copy from any directory.
+func (id Identity) FormatRemoval() string {
+	command := "writ delete --copy " + id.getReleaseName()
+	if id.IsGuest {
+		command += " --copy-namespace " + id.Namespace
+	}
+	return command
+}
+
+// moveTo returns the identity that the copy has as a guest in a namespace.
+func (id Identity) moveTo(namespace string) Identity {
+	id.IsGuest = true
+	id.Release = id.Namespace
+	id.Namespace = namespace
+	return id
 }
 
 // ValidateName accepts any name from which a label can be derived.

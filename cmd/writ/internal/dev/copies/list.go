@@ -25,10 +25,13 @@ type Catalog struct {
 	cluster *deploy.Cluster
 	// project is the name of the enclosing project. If an environment was selected, only its copies count.
 	project, environment string
+	// namespace, if set, limits the catalog to the guest there.
+	namespace string
 }
 
 // OpenCatalog connects to the cluster that the flags select, without rendering anything.
-func OpenCatalog(ctx context.Context, f deploy.Connector) (*Catalog, error) {
+// namespace is as in Request.
+func OpenCatalog(ctx context.Context, f deploy.Connector, namespace string) (*Catalog, error) {
 	p, e, err := f.OpenEnvironment()
 	if err != nil {
 		return nil, err
@@ -42,42 +45,68 @@ func OpenCatalog(ctx context.Context, f deploy.Connector) (*Catalog, error) {
 		c.Close()
 		return nil, err
 	}
-	return &Catalog{ui: f.UI, cluster: c, project: p.File.Name, environment: e.Name}, nil
+	return &Catalog{ui: f.UI, cluster: c, project: p.File.Name, environment: e.Name, namespace: namespace}, nil
 }
 
 // Close closes idle connections.
 func (c *Catalog) Close() { c.cluster.Close() }
 
-// list returns the copies that can be read, and an error for the others.
+// list returns the copies that can be read, and an error for the others. It looks for a guest
+// only in the namespace that the user or the context names. Anybody who may write in a namespace
+// can put a mark there, which must not direct the removals of a more privileged user.
 func (c *Catalog) list(ctx context.Context) (marks []*Mark, unreadable, err error) {
-	namespaces, err := c.cluster.Direct.List(ctx, api.Namespace, api.ListOptions{LabelSelector: isolate.Label})
-	if apierrors.IsForbidden(err) {
-		return nil, nil, newError(rightsHint, "the copies are unknown: %v", err)
-	}
-	if err != nil {
-		return nil, nil, fmt.Errorf("list namespaces: %w", err)
-	}
-
 	marks = []*Mark{}
-	for _, namespace := range namespaces.Items {
-		m, err := parseMark(namespace)
-		unreadable = errors.Join(unreadable, err)
-		if m != nil && (c.environment == "" || m.Project == c.project && m.Environment == c.environment) {
-			marks = append(marks, m)
+	if c.namespace == "" {
+		namespaces, err := c.cluster.Direct.List(ctx, api.Namespace, api.ListOptions{LabelSelector: isolate.Label})
+		switch {
+		case apierrors.IsForbidden(err):
+			unreadable = newError(rightsHint, "the copies are unknown: %v", err)
+		case err != nil:
+			return nil, nil, fmt.Errorf("list namespaces: %w", err)
+		default:
+			for _, namespace := range namespaces.Items {
+				m, err := parseMark(namespace)
+				marks = append(marks, m)
+				unreadable = errors.Join(unreadable, err)
+			}
 		}
 	}
-	return marks, unreadable, nil
+
+	host := cmp.Or(c.namespace, c.cluster.Namespace)
+	guest, err := findMark(ctx, c.cluster.Direct, Identity{Namespace: host, IsGuest: true}.getHolderKey())
+	if err != nil && (c.namespace != "" || !apierrors.IsForbidden(err)) {
+		unreadable = errors.Join(unreadable, fmt.Errorf("read the copy in namespace %s: %w", host, err))
+	}
+
+	return slices.DeleteFunc(append(marks, guest), func(m *Mark) bool {
+		return m == nil || (c.environment != "" && (m.Project != c.project || m.Environment != c.environment))
+	}), unreadable, nil
+}
+
+// narrowToRights limits the catalog to the context's namespace if the user may list no others.
+func (c *Catalog) narrowToRights(ctx context.Context) {
+	if c.namespace != "" || !hasContextNamespace(c.cluster) {
+		return
+	}
+
+	_, err := c.cluster.Direct.List(ctx, api.Namespace, api.ListOptions{LabelSelector: isolate.Label})
+	if apierrors.IsForbidden(err) {
+		c.namespace = c.cluster.Namespace
+		c.ui.Step("note", "you may not list namespaces, so the copies outside %s are unknown", c.namespace)
+	}
 }
 
 // find returns the copy of the working directory's project that has a name, or any copy that has
-// it as its namespace. It returns nil if there is none.
+// it as its namespace or release. It returns nil if there is none.
 func (c *Catalog) find(ctx context.Context, name string) (*Mark, error) {
 	marks, unreadable, err := c.list(ctx)
 	if err != nil {
 		return nil, err
 	}
 
-	marks = slices.DeleteFunc(marks, func(m *Mark) bool { return m.Namespace != name && (m.Name != name || m.Project != c.project) })
+	marks = slices.DeleteFunc(marks, func(m *Mark) bool {
+		return m.Namespace != name && m.getReleaseName() != name && (m.Name != name || m.Project != c.project)
+	})
 	switch len(marks) {
 	case 0:
 		return nil, unreadable
@@ -88,12 +117,13 @@ func (c *Catalog) find(ctx context.Context, name string) (*Mark, error) {
 }
 
 func (c *Catalog) newNotFoundError(name string) error {
-	hint := "see 'writ get copies" + c.cluster.FormatTargetFlag() + "'; outside its project's directory, name a copy by its namespace"
+	hint := "see 'writ get copies" + c.cluster.FormatTargetFlag() + "'; outside its project's directory, name a copy by its namespace; for a guest, pass --copy-namespace"
 	return newError(hint, "the project %s has no copy %s in %s", c.project, name, c.cluster)
 }
 
 // Print lists all copies, or the named ones. format is empty for a table, or name, json or yaml.
 func (c *Catalog) Print(ctx context.Context, names []string, format string) error {
+	c.narrowToRights(ctx)
 	marks, unreadable, err := c.listNamed(ctx, names)
 	if err != nil {
 		return err
@@ -106,6 +136,7 @@ func (c *Catalog) Print(ctx context.Context, names []string, format string) erro
 	}
 
 	switch {
+	case len(marks) == 0 && unreadable != nil:
 	case format == "name":
 		for _, m := range marks {
 			fmt.Fprintln(c.ui.Out, m.Namespace)
@@ -114,7 +145,7 @@ func (c *Catalog) Print(ctx context.Context, names []string, format string) erro
 		err = c.ui.Encode(format, marks)
 	case len(marks) > 0:
 		err = c.printTable(marks)
-	case unreadable == nil:
+	default:
 		fmt.Fprintln(c.ui.Err, "no copies")
 	}
 	return errors.Join(err, unreadable)
@@ -126,7 +157,7 @@ func (c *Catalog) verifyState(ctx context.Context, m *Mark) error {
 		return nil
 	}
 
-	_, err := c.cluster.Get(ctx, api.ReleaseKind.Key(m.Namespace, m.Namespace))
+	_, err := c.cluster.Get(ctx, api.ReleaseKind.Key(m.Namespace, m.getReleaseName()))
 	switch {
 	case apierrors.IsNotFound(err):
 		m.State = Empty

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/destination"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
@@ -21,8 +22,10 @@ const DefaultLifetime = 7 * 24 * time.Hour
 
 // Request describes a copy of a project's selected environment.
 type Request struct {
-	Name   string
-	Select subset.Options
+	Name string
+	// Namespace, if set, is an existing namespace in which the copy is a guest.
+	Namespace string
+	Select    subset.Options
 	// Lifetime counts from the apply. Zero means for ever.
 	Lifetime time.Duration
 	// CreateShared allows creating the classes and CRDs that the cluster lacks.
@@ -45,11 +48,12 @@ type Copy struct {
 	request Request
 	// label stands for the name, and source is the environment's namespace.
 	label, source string
+	// sourceRelease is the name of the environment's release.
+	sourceRelease string
 	derived       *isolate.Copy
-	// namespaceLabels are set by each plan.
-	namespaceLabels map[string]string
-	// warnings have been printed.
-	warnings []string
+	// holderLabels and generated are for the mark. Each plan sets them.
+	holderLabels map[string]string
+	generated    []object.Key
 }
 
 // Close closes idle connections.
@@ -74,8 +78,11 @@ func Load(ctx context.Context, f deploy.Connector, p *project.Project, r Request
 	}
 
 	c := &Copy{ui: f.UI, request: r, Project: p}
-	release, _ := p.Release(e)
-	c.Identity, c.label = identify(p.File.Name, e.Name, release, r.Name)
+	c.sourceRelease, _ = p.Release(e)
+	c.Identity, c.label = identify(p.File.Name, e.Name, c.sourceRelease, r.Name)
+	if r.Namespace != "" {
+		c.Identity = c.moveTo(r.Namespace)
+	}
 	if err := c.checkNamespaceIsUnused(p.File); err != nil {
 		return nil, err
 	}
@@ -123,10 +130,15 @@ func (c *Copy) checkNamespaceIsUnused(file *render.Project) error {
 	isUsed := file.Namespace == c.Namespace ||
 		slices.ContainsFunc(file.Environments, func(e render.Environment) bool { return e.Namespace == c.Namespace }) ||
 		slices.ContainsFunc(file.Units, func(u render.Unit) bool { return u.Namespace == c.Namespace })
-	if isUsed {
-		return newError("choose another name for the copy", "the %s would be in namespace %s, which %s names", c.Identity, c.Namespace, render.ProjectFile)
+	if !isUsed {
+		return nil
 	}
-	return nil
+
+	hint := "choose another name for the copy"
+	if c.IsGuest {
+		hint = otherNamespaceHint
+	}
+	return newError(hint, "the %s would be in namespace %s, which %s names", c.Identity, c.Namespace, render.ProjectFile)
 }
 
 // findSourceNamespace returns the namespace that the environment itself is applied to.

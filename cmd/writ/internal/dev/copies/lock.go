@@ -13,6 +13,8 @@ import (
 
 	coordinationv1 "k8s.io/api/coordination/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -27,7 +29,7 @@ const (
 	expiryWait = 25 * time.Second
 )
 
-var errRemoved = errors.New("the copy's namespace has been deleted; run the command again for a new copy")
+var errRemoved = errors.New("the copy has been removed; run the command again for a new copy")
 
 // busyError says who holds the lock of a copy.
 type busyError struct {
@@ -52,8 +54,12 @@ type Lock struct {
 }
 
 // acquireLock waits for up to patience. If that is zero, it waits only for a holder that may have
-// been killed. It returns errRemoved if the namespace goes meanwhile.
+// been killed. It returns errRemoved if the mark goes meanwhile.
 func acquireLock(ctx context.Context, ui *terminal.Printer, c api.Client, m *Mark, patience time.Duration) (*Lock, error) {
+	if m.IsGuest {
+		createGuestLease(ctx, c, m)
+	}
+
 	w := &lockWaiter{ui: ui, client: c, mark: m, identity: describeProcess(), deadline: time.Now().Add(cmp.Or(patience, expiryWait)), awaitsLiveHolder: patience > 0}
 	holding, stop := context.WithCancel(context.WithoutCancel(ctx)) // the clean-up after Ctrl-C needs the lock
 	elector := &election.Elector{
@@ -79,10 +85,13 @@ func acquireLock(ctx context.Context, ui *terminal.Printer, c api.Client, m *Mar
 		lose(err)
 	})
 
-	l := &Lock{mark: m, lost: lost, release: func() {
+	l := &Lock{mark: m, lost: lost, release: sync.OnceFunc(func() {
 		stop()
 		keeper.Wait()
-	}}
+		if m.IsGuest {
+			deleteGuestLease(context.WithoutCancel(ctx), c, m)
+		}
+	})}
 	select {
 	case <-acquired:
 		return l, nil
@@ -92,6 +101,26 @@ func acquireLock(ctx context.Context, ui *terminal.Printer, c api.Client, m *Mar
 	case <-ctx.Done():
 		l.Release()
 		return nil, ctx.Err()
+	}
+}
+
+// createGuestLease makes the mark the owner of the Lease, so that the cluster deletes the Lease
+// if a removal is killed before deleteGuestLease. The elector reports any failure.
+func createGuestLease(ctx context.Context, c api.Client, m *Mark) {
+	owner := metav1.OwnerReference{APIVersion: api.ConfigMap.APIVersion(), Kind: api.ConfigMap.Kind, Name: markName, UID: types.UID(m.uid)}
+	meta := metav1.ObjectMeta{Namespace: m.Namespace, Name: leaseName, OwnerReferences: []metav1.OwnerReference{owner}}
+	if lease, err := api.Encode(api.Lease, &coordinationv1.Lease{ObjectMeta: meta}); err == nil {
+		_, _ = c.Create(ctx, lease)
+	}
+}
+
+// deleteGuestLease deletes a released Lease if the namespace no longer has a guest.
+func deleteGuestLease(ctx context.Context, c api.Client, m *Mark) {
+	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
+	defer cancel()
+
+	if _, err := c.Get(ctx, m.getHolderKey()); apierrors.IsNotFound(err) {
+		_ = c.Delete(ctx, api.Lease.Key(m.Namespace, leaseName), "") // the cluster may have been faster
 	}
 }
 
@@ -154,7 +183,7 @@ func (w *lockWaiter) keepWaiting(ctx context.Context, lease coordinationv1.Lease
 }
 
 func (w *lockWaiter) classifyFailure(ctx context.Context, err error) error {
-	live, readErr := w.client.Get(ctx, api.Namespace.Key("", w.mark.Namespace))
+	live, readErr := w.client.Get(ctx, w.mark.getHolderKey())
 	isReplaced := readErr == nil && (live.Meta().UID != w.mark.uid || live.Meta().DeletionTimestamp != "")
 	switch {
 	case isReplaced || apierrors.IsNotFound(readErr):

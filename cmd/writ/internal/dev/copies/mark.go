@@ -19,6 +19,8 @@ const (
 	// markAnnotation has a Mark as JSON.
 	markAnnotation = isolate.Label
 	markFormat     = "writ.dev/copy/v1"
+	// markName is the name of the ConfigMap that has a guest's mark.
+	markName = "writ-copy"
 )
 
 // State is how the last command that changed a copy has ended.
@@ -35,7 +37,8 @@ const (
 	Empty State = "empty"
 )
 
-// Mark is what the namespace of a copy records about it.
+// Mark is what the cluster records about a copy. Its holder is the copy's Namespace, or a
+// ConfigMap if the copy is a guest.
 type Mark struct {
 	Format string `json:"format"`
 	Identity
@@ -48,10 +51,21 @@ type Mark struct {
 	// Claims has patterns for the names of the claims that the copy has ever had, since those
 	// of instances lack its label. It is nil for a copy from before this field.
 	Claims []string `json:"claims,omitzero"`
+	// Generated names the objects that a guest has ever had and that may lack its label, such as
+	// those of instances. Each name was free when it was added.
+	Generated []object.Key `json:"generated,omitempty"`
 
-	// uid is that of the namespace, and isDeleted says that its deletion has begun.
-	uid       string
-	isDeleted bool
+	// uid and label are the holder's, and isDeleted says that its deletion has begun.
+	uid, label string
+	isDeleted  bool
+}
+
+// getHolderKey returns the key of the object that has the copy's mark.
+func (id Identity) getHolderKey() object.Key {
+	if id.IsGuest {
+		return api.ConfigMap.Key(id.Namespace, markName)
+	}
+	return api.Namespace.Key("", id.Namespace)
 }
 
 func (m *Mark) isExpired(now time.Time) bool { return !m.Expires.IsZero() && now.After(m.Expires) }
@@ -60,21 +74,21 @@ func newError(hint, format string, args ...any) error {
 	return diag.List{{Code: isolate.Code, Message: fmt.Sprintf(format, args...), Hint: hint}}
 }
 
-// parseMark returns nil for a namespace that is no copy. That includes one which was created
-// from the exported manifest of a copy, under another name.
-func parseMark(namespace object.Object) (*Mark, error) {
-	meta := namespace.Meta()
+// parseMark returns nil for an object that holds no mark. That includes one which was created
+// from the exported manifest of a holder, under another name.
+func parseMark(holder object.Object) (*Mark, error) {
+	meta := holder.Meta()
 	text, isMarked := meta.Annotations[markAnnotation]
 	if !isMarked {
 		return nil, nil
 	}
 
-	m := &Mark{uid: meta.UID, isDeleted: meta.DeletionTimestamp != ""}
+	m := &Mark{uid: meta.UID, label: meta.Labels[isolate.Label], isDeleted: meta.DeletionTimestamp != ""}
 	if err := json.Unmarshal([]byte(text), m); err != nil || m.Format != markFormat {
 		hint := "use the version of Writ that created it, or delete it with kubectl"
-		return nil, newError(hint, "namespace %s has an annotation %s that is not in the format %s", meta.Name, markAnnotation, markFormat)
+		return nil, newError(hint, "%s has an annotation %s that is not in the format %s", holder.Key(), markAnnotation, markFormat)
 	}
-	if m.Namespace != meta.Name {
+	if m.getHolderKey() != holder.Key() {
 		return nil, nil
 	}
 
@@ -84,21 +98,26 @@ func parseMark(namespace object.Object) (*Mark, error) {
 	return m, nil
 }
 
-// readMark returns nil if the copy's namespace does not exist, and an error if that is
+// readMark returns nil if the holder of the copy's mark does not exist, and an error if that is
 // something else.
 func readMark(ctx context.Context, c api.Client, id Identity) (*Mark, error) {
-	namespace, err := c.Get(ctx, api.Namespace.Key("", id.Namespace))
+	holder, err := c.Get(ctx, id.getHolderKey())
 	if apierrors.IsNotFound(err) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, explainNamespaceError("read", id, err)
+		return nil, explainMarkError("read", id, err)
 	}
 
-	m, err := parseMark(namespace)
+	m, err := parseMark(holder)
 	switch {
 	case err != nil:
 		return nil, err
+	case m == nil && id.IsGuest:
+		return nil, newError("delete it, or "+otherNamespaceHint, "%s exists, and is not the mark of a copy; nothing was changed", holder.Key())
+	case id.IsGuest && m.Identity != id:
+		hint := "remove it with '" + m.FormatRemoval() + "', or " + otherNamespaceHint
+		return nil, newError(hint, "namespace %s holds the %s, and has room for one copy; nothing was changed", id.Namespace, m.Identity)
 	case m == nil:
 		return nil, newError("choose another name for the copy", "namespace %s exists, and is not the %s; nothing was changed", id.Namespace, id)
 	case m.Identity != id:
@@ -107,47 +126,61 @@ func readMark(ctx context.Context, c api.Client, id Identity) (*Mark, error) {
 	return m, nil
 }
 
-// FindIdentity returns which copy a namespace holds. It returns nil if the namespace is no copy,
-// or if the user may not read it.
-func FindIdentity(ctx context.Context, c api.Client, name string) (*Identity, error) {
-	namespace, err := c.Get(ctx, api.Namespace.Key("", name))
-	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
+// FindIdentity returns which copy a namespace holds, as its owner or as a guest. It returns nil
+// if there is none that the user may read.
+func FindIdentity(ctx context.Context, c api.Client, namespace string) (*Identity, error) {
+	for _, isGuest := range []bool{false, true} {
+		m, err := findMark(ctx, c, Identity{Namespace: namespace, IsGuest: isGuest}.getHolderKey())
+		if m != nil {
+			return &m.Identity, nil
+		}
+		if err != nil && !apierrors.IsForbidden(err) {
+			return nil, err
+		}
+	}
+	return nil, nil
+}
+
+// findMark returns nil if an object does not exist or holds no mark.
+func findMark(ctx context.Context, c api.Client, key object.Key) (*Mark, error) {
+	holder, err := c.Get(ctx, key)
+	if apierrors.IsNotFound(err) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-
-	m, err := parseMark(namespace)
-	if m == nil {
-		return nil, err
-	}
-	return &m.Identity, nil
+	return parseMark(holder)
 }
 
-const rightsHint = "copies need all rights on namespaces, and the role admin in theirs"
+const rightsHint = "pass --copy-namespace with an existing namespace in which you have the role edit or admin; " +
+	"a copy with a namespace of its own needs all rights on namespaces, and the role admin in it"
 
-func explainNamespaceError(verb string, id Identity, err error) error {
+func explainMarkError(verb string, id Identity, err error) error {
 	if apierrors.IsForbidden(err) {
-		return newError(rightsHint, "%s the namespace of the %s: %v", verb, id, err)
+		return newError(rightsHint, "%s the %s: %v", verb, id, err)
 	}
-	return fmt.Errorf("%s namespace %s: %w", verb, id.Namespace, err)
+	return fmt.Errorf("%s %s: %w", verb, id.getHolderKey(), err)
 }
 
-// encodeNamespace returns a namespace with a mark and more labels. live is zero for a new one.
-func encodeNamespace(live object.Object, m *Mark, labels map[string]string) (object.Object, error) {
+// encodeHolder returns the holder of a mark, with that and more labels. live is zero for a new one.
+func encodeHolder(live object.Object, m *Mark, labels map[string]string) (object.Object, error) {
 	text, err := json.Marshal(m)
 	if err != nil {
 		return object.Object{}, err
 	}
 
-	tree := map[string]any{"apiVersion": api.Namespace.APIVersion(), "kind": api.Namespace.Kind}
+	tree := map[string]any{"apiVersion": "v1", "kind": m.getHolderKey().Kind}
 	if !live.IsZero() {
 		tree = live.Tree()
 	}
 
+	key := m.getHolderKey()
 	metadata := reference.Node{Value: tree}.EnsureMap("metadata")
-	metadata.SetText("name", m.Namespace)
+	metadata.SetText("name", key.Name)
+	if m.IsGuest {
+		metadata.SetText("namespace", key.Namespace)
+	}
 	metadata.EnsureMap("annotations").SetText(markAnnotation, string(text))
 	for name, value := range labels {
 		metadata.EnsureMap("labels").SetText(name, value)
@@ -155,7 +188,7 @@ func encodeNamespace(live object.Object, m *Mark, labels map[string]string) (obj
 	return object.FromTree(tree)
 }
 
-// writeMark stores a changed mark, unless the namespace has been replaced.
+// writeMark stores a changed mark, unless its holder has been replaced.
 func writeMark(ctx context.Context, c api.Client, m *Mark, labels map[string]string) (err error) {
 	const attempts = 5
 
@@ -165,13 +198,16 @@ func writeMark(ctx context.Context, c api.Client, m *Mark, labels map[string]str
 		}
 	}
 	if err != nil {
-		return explainNamespaceError("update", m.Identity, err)
+		return explainMarkError("update", m.Identity, err)
 	}
 	return nil
 }
 
 func tryWriteMark(ctx context.Context, c api.Client, m *Mark, labels map[string]string) error {
-	live, err := c.Get(ctx, api.Namespace.Key("", m.Namespace))
+	live, err := c.Get(ctx, m.getHolderKey())
+	if apierrors.IsNotFound(err) {
+		return errRemoved
+	}
 	if err != nil {
 		return err
 	}
@@ -179,7 +215,7 @@ func tryWriteMark(ctx context.Context, c api.Client, m *Mark, labels map[string]
 		return errRemoved
 	}
 
-	updated, err := encodeNamespace(live, m, labels)
+	updated, err := encodeHolder(live, m, labels)
 	if err == nil {
 		_, err = c.Update(ctx, updated)
 	}

@@ -39,37 +39,56 @@ func (c *Copy) planCurrent(ctx context.Context, o apply.Options) (*deploy.Change
 		return nil, err
 	}
 	if m != nil && m.isDeleted {
-		return nil, newError("plan again when its namespace is gone", "the %s is being removed", c.Identity)
+		return nil, newError("plan again when it is gone", "the %s is being removed", c.Identity)
 	}
 
 	if err := c.EnsureShared(ctx, false); err != nil {
 		return nil, err
 	}
-	return c.plan(ctx, o, m == nil)
+	return c.plan(ctx, o, m)
 }
 
-// plan computes the change of the copy's release. If the copy is new, the plan also creates the
-// namespace, and so is only for showing.
-func (c *Copy) plan(ctx context.Context, o apply.Options, isNew bool) (*deploy.Change, error) {
-	o.Release, o.Namespace = c.Namespace, c.Namespace
+// plan computes the change of the copy's release. m is nil for a new copy. That plan may also
+// create the namespace, and so is only for showing.
+func (c *Copy) plan(ctx context.Context, o apply.Options, m *Mark) (*deploy.Change, error) {
+	o.Release, o.Namespace = c.getReleaseName(), c.Namespace
 	o.SkipCanaries = true // a copy has no traffic to judge them by
+	createsNamespace := m == nil && !c.IsGuest
 
+	if c.IsGuest && o.Adopt {
+		return nil, newError("remove --adopt", "a copy never adopts objects in somebody else's namespace, since its removal would delete them")
+	}
+	if c.IsGuest && m == nil {
+		if err := c.checkHostNamespace(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if err := c.checkHostsAreFree(ctx); err != nil {
 		return nil, err
 	}
-	b, err := c.prepareBundle(ctx, o, isNew)
+	b, err := c.prepareBundle(ctx, o, createsNamespace)
 	if err != nil {
 		return nil, err
 	}
 	change, err := c.Cluster.PlanBundle(ctx, c.Project, c.Environment, b, o)
+	if err != nil && c.IsGuest {
+		return nil, explainCollisions(err)
+	}
 	if err != nil {
 		return nil, err
 	}
 
 	for _, planned := range change.Plan.Objects {
-		isOwnNamespace := isNew && planned.Key == api.Namespace.Key("", c.Namespace)
+		isOwnNamespace := createsNamespace && planned.Key == api.Namespace.Key("", c.Namespace)
 		if planned.Key.Namespace != c.Namespace && !isOwnNamespace {
 			return nil, newError("leave it out with --only or --unit", "the %s would change %s, which is outside its namespace; nothing was applied", c.Identity, planned.Key)
+		}
+	}
+
+	if c.IsGuest {
+		c.generated, err = c.listGenerated(ctx, m, change.Plan)
+		if err != nil {
+			return nil, err
 		}
 	}
 
@@ -81,7 +100,7 @@ func (c *Copy) plan(ctx context.Context, o apply.Options, isNew bool) (*deploy.C
 }
 
 // prepareBundle returns the decrypted documents of the copy's release.
-func (c *Copy) prepareBundle(ctx context.Context, o apply.Options, isNew bool) (*render.Bundle, error) {
+func (c *Copy) prepareBundle(ctx context.Context, o apply.Options, createsNamespace bool) (*render.Bundle, error) {
 	b, err := c.Cluster.PrepareBundle(ctx, c.Project, c.Rendered, o)
 	if err != nil {
 		return nil, err
@@ -105,12 +124,12 @@ func (c *Copy) prepareBundle(ctx context.Context, o apply.Options, isNew bool) (
 		c.warnOnce(warning)
 	}
 
-	c.namespaceLabels, err = c.readNamespaceLabels(ctx)
+	c.holderLabels, err = c.readHolderLabels(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if isNew {
-		namespace, err := api.Encode(api.Namespace, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: c.Namespace, Labels: c.namespaceLabels}})
+	if createsNamespace {
+		namespace, err := api.Encode(api.Namespace, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: c.Namespace, Labels: c.holderLabels}})
 		if err != nil {
 			return nil, err
 		}
@@ -123,9 +142,16 @@ func (c *Copy) prepareBundle(ctx context.Context, o apply.Options, isNew bool) (
 	return b.WithDocuments(documents), nil
 }
 
-// readNamespaceLabels returns the labels for the copy's namespace. Those of a document take
-// precedence over those that the environment's namespace has now.
-func (c *Copy) readNamespaceLabels(ctx context.Context) (map[string]string, error) {
+// readHolderLabels returns the labels for the holder of the mark. An owned namespace inherits
+// some from the environment's, whose document takes precedence over the live object.
+func (c *Copy) readHolderLabels(ctx context.Context) (map[string]string, error) {
+	if c.IsGuest {
+		if len(c.derived.NamespaceLabels) > 0 {
+			c.ui.StepOnce("note", "namespace "+c.Namespace+" keeps its own labels for Pod Security and the access mode, not those of the environment")
+		}
+		return map[string]string{isolate.Label: c.label}, nil
+	}
+
 	labels := map[string]string{}
 	live, err := c.Cluster.Direct.Get(ctx, api.Namespace.Key("", c.source))
 	switch {
@@ -143,7 +169,23 @@ func (c *Copy) readNamespaceLabels(ctx context.Context) (map[string]string, erro
 // readBorrowedSecrets copies the shared Secrets that only the environment's namespace has.
 func (c *Copy) readBorrowedSecrets(ctx context.Context) (documents []render.Document, _ error) {
 	for _, name := range c.derived.Borrowed {
+		isProvided, err := c.hasHostSecret(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		if isProvided {
+			c.ui.StepOnce("note", fmt.Sprintf("the copy uses the Secret %s that namespace %s already has", name, c.Namespace))
+			continue
+		}
+
 		o, err := c.readBorrowedSecret(ctx, name)
+		if apierrors.IsForbidden(err) {
+			hint := "ask for the right to get it, or remove it from copies.share"
+			if c.IsGuest {
+				hint = "create a Secret with that name in namespace " + c.Namespace + ", " + hint
+			}
+			return nil, newError(hint, "you may not read the Secret %s/%s, which copies.share gives to the copy", c.source, name)
+		}
 		if apierrors.IsNotFound(err) {
 			c.warnOnce(fmt.Sprintf("copies.share has Secret/%s, but namespace %s does not", name, c.source))
 			continue
@@ -154,6 +196,22 @@ func (c *Copy) readBorrowedSecrets(ctx context.Context) (documents []render.Docu
 		documents = append(documents, render.Document{Object: o})
 	}
 	return documents, nil
+}
+
+// hasHostSecret reports whether a guest's namespace has a Secret that the copy did not create.
+func (c *Copy) hasHostSecret(ctx context.Context, name string) (bool, error) {
+	if !c.IsGuest {
+		return false, nil
+	}
+
+	live, err := c.Cluster.Direct.Get(ctx, api.Secret.Key(c.Namespace, name))
+	if apierrors.IsNotFound(err) {
+		return false, nil
+	}
+	if err != nil {
+		return false, fmt.Errorf("read the Secret %s/%s: %w", c.Namespace, name, err)
+	}
+	return live.Meta().Labels[isolate.Label] != c.label, nil
 }
 
 func (c *Copy) readBorrowedSecret(ctx context.Context, name string) (object.Object, error) {
@@ -171,9 +229,4 @@ func (c *Copy) readBorrowedSecret(ctx context.Context, name string) (object.Obje
 }
 
 // warnOnce is for what each plan of a copy finds again.
-func (c *Copy) warnOnce(text string) {
-	if !slices.Contains(c.warnings, text) {
-		c.warnings = append(c.warnings, text)
-		c.ui.Step("warning", "%s", text)
-	}
-}
+func (c *Copy) warnOnce(text string) { c.ui.StepOnce("warning", text) }

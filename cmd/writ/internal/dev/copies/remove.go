@@ -83,6 +83,8 @@ func (c *Catalog) removeAll(ctx context.Context, marks []*Mark, onlyExpired bool
 			c.ui.Step("kept", "%s: %v", m.Namespace, err)
 		case err != nil:
 			errs = errors.Join(errs, err)
+		case o.Output == "" && m.IsGuest:
+			fmt.Fprintf(c.ui.Out, "removed the %s from namespace %s\n", terminal.Sanitize(m.Identity.String()), m.Namespace)
 		case o.Output == "":
 			fmt.Fprintf(c.ui.Out, "removed the %s, and namespace %s\n", terminal.Sanitize(m.Identity.String()), m.Namespace)
 		default:
@@ -128,23 +130,31 @@ func (l *Lock) Remove(ctx context.Context, ui *terminal.Printer, c *deploy.Clust
 	m := l.mark
 	err := l.Hold(ctx, func(ctx context.Context) error {
 		m.State = Removing
+		if err := m.recordClaimTemplates(ctx, c.Direct); err != nil {
+			return err
+		}
 		if err := writeMark(ctx, c.Direct, m, nil); err != nil {
 			return err
 		}
 		if err := deleteRelease(ctx, c, m, o); err != nil {
 			return err
 		}
+		if m.IsGuest {
+			return deleteGuestRemains(ctx, ui, c, m, o.Timeout)
+		}
 		return deleteRemains(ctx, c, m)
 	})
 	if err != nil && !errors.Is(err, errRemoved) {
 		return err
 	}
+
+	l.Release()
 	return awaitRemoval(ctx, ui, c, m, o.Timeout)
 }
 
 // deleteRelease comes first, so that delete hooks and operators run while the namespace works.
 func deleteRelease(ctx context.Context, c *deploy.Cluster, m *Mark, o deploy.Options) error {
-	_, err := c.Get(ctx, api.ReleaseKind.Key(m.Namespace, m.Namespace))
+	_, err := c.Get(ctx, api.ReleaseKind.Key(m.Namespace, m.getReleaseName()))
 	if apierrors.IsNotFound(err) {
 		return nil
 	}
@@ -152,7 +162,7 @@ func deleteRelease(ctx context.Context, c *deploy.Cluster, m *Mark, o deploy.Opt
 		return fmt.Errorf("read the release of the %s: %w", m.Identity, err)
 	}
 
-	o.Release, o.Namespace = m.Namespace, m.Namespace
+	o.Release, o.Namespace = m.getReleaseName(), m.Namespace
 	o.Output = ""
 	o.Yes = true
 	o.HidePlan = true
@@ -174,19 +184,11 @@ func deleteRemains(ctx context.Context, c *deploy.Cluster, m *Mark) error {
 	}
 
 	if len(found.foreign) == 0 && len(found.unlisted) == 0 {
-		if err := c.Direct.Delete(ctx, api.Namespace.Key("", m.Namespace), m.uid); err != nil && !apierrors.IsNotFound(err) {
-			return explainNamespaceError("delete", m.Identity, err)
-		}
-		return nil
+		return deleteMark(ctx, c.Direct, m)
 	}
 
-	for _, o := range found.own {
-		if api.OfferKind.Is(o) { // that of an instance goes by itself
-			continue
-		}
-		if err := c.Direct.Delete(ctx, o.Key(), o.Meta().UID); err != nil && !apierrors.IsNotFound(err) {
-			return fmt.Errorf("delete %s: %w", o.Key(), err)
-		}
+	if err := deleteObjects(ctx, c.Direct, found.own); err != nil {
+		return err
 	}
 
 	deletion := "'kubectl delete namespace " + m.Namespace + "' deletes all that is in it"
@@ -196,6 +198,60 @@ func deleteRemains(ctx context.Context, c *deploy.Cluster, m *Mark) error {
 	}
 	hint := "remove the copy again when those can be listed; or " + deletion
 	return newError(hint, "the %s is stopped, but namespace %s stays, because it may have other objects: cannot list %s", m.Identity, m.Namespace, abbreviate(found.unlisted))
+}
+
+// deleteGuestRemains deletes a guest's objects. The mark goes last, so that a removal which does
+// not finish is listed, and can be repeated.
+func deleteGuestRemains(ctx context.Context, ui *terminal.Printer, c *deploy.Cluster, m *Mark, timeout time.Duration) error {
+	deadline := time.Now().Add(timeout)
+	for {
+		own, err := listGuestObjects(ctx, ui, c, m)
+		if err != nil {
+			return err
+		}
+		if len(own) == 0 {
+			return deleteMark(ctx, c.Direct, m)
+		}
+		if err := deleteObjects(ctx, c.Direct, own); err != nil {
+			return err
+		}
+
+		if time.Now().After(deadline) {
+			var names []string
+			for _, o := range own {
+				names = append(names, formatName(o))
+			}
+			hint := "see what uses them or has a finalizer on them, and run '" + m.FormatRemoval() + "'"
+			return newError(hint, "the %s is stopped, but after %s these of its objects are not gone: %s", m.Identity, timeout, abbreviate(names))
+		}
+
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(5 * pollInterval):
+		}
+	}
+}
+
+func deleteObjects(ctx context.Context, c api.Client, objects []object.Object) error {
+	for _, o := range objects {
+		isInstanceOffer := api.OfferKind.Is(o) && !isLabeled(o) // it goes by itself
+		if isInstanceOffer || o.Meta().DeletionTimestamp != "" {
+			continue
+		}
+		if err := c.Delete(ctx, o.Key(), o.Meta().UID); err != nil && !apierrors.IsNotFound(err) {
+			return fmt.Errorf("delete %s: %w", o.Key(), err)
+		}
+	}
+	return nil
+}
+
+// deleteMark deletes the holder of the mark, which is the whole namespace if the copy owns that.
+func deleteMark(ctx context.Context, c api.Client, m *Mark) error {
+	if err := c.Delete(ctx, m.getHolderKey(), m.uid); err != nil && !apierrors.IsNotFound(err) {
+		return explainMarkError("delete", m.Identity, err)
+	}
+	return nil
 }
 
 func abbreviate(names []string) string {
@@ -209,16 +265,16 @@ func abbreviate(names []string) string {
 }
 
 func awaitRemoval(ctx context.Context, ui *terminal.Printer, c *deploy.Cluster, m *Mark, timeout time.Duration) error {
-	if err := awaitNamespaceDeletion(ctx, c.Direct, m, timeout); err != nil {
+	if err := awaitMarkDeletion(ctx, c.Direct, m, timeout); err != nil {
 		return err
 	}
 	return awaitVolumes(ctx, ui, c.Direct, m, timeout)
 }
 
-func awaitNamespaceDeletion(ctx context.Context, c api.Client, m *Mark, timeout time.Duration) error {
+func awaitMarkDeletion(ctx context.Context, c api.Client, m *Mark, timeout time.Duration) error {
 	var obstacle string
 	err := wait.PollUntilContextTimeout(ctx, pollInterval, timeout, true, func(poll context.Context) (bool, error) {
-		live, err := c.Get(poll, api.Namespace.Key("", m.Namespace))
+		live, err := c.Get(poll, m.getHolderKey())
 		if err == nil {
 			obstacle = describeObstacle(live)
 			return live.Meta().UID != m.uid, nil
@@ -233,8 +289,12 @@ func awaitNamespaceDeletion(ctx context.Context, c api.Client, m *Mark, timeout 
 		return ctx.Err()
 	}
 
-	hint := "see 'kubectl describe namespace " + m.Namespace + "', and run the command again"
-	return newError(hint, "namespace %s is not gone after %s: %s", m.Namespace, timeout, cmp.Or(obstacle, "its deletion continues"))
+	holder := "namespace " + m.Namespace
+	if m.IsGuest {
+		holder = "configmap " + markName + " -n " + m.Namespace
+	}
+	hint := "see 'kubectl describe " + holder + "', and run the command again"
+	return newError(hint, "%s is not gone after %s: %s", holder, timeout, cmp.Or(obstacle, "its deletion continues"))
 }
 
 func describeObstacle(namespace object.Object) string {
@@ -262,6 +322,7 @@ func awaitVolumes(ctx context.Context, ui *terminal.Printer, c api.Client, m *Ma
 			spec := reference.Node{Value: o.Tree()}.Get("spec")
 			switch {
 			case spec.Text("claimRef.namespace") != m.Namespace:
+			case m.IsGuest && !m.hasGenerated(api.PersistentVolumeClaim.Key(m.Namespace, spec.Text("claimRef.name"))):
 			case spec.Text("persistentVolumeReclaimPolicy") == "Delete":
 				pending = append(pending, o.Name())
 			default:
@@ -281,7 +342,7 @@ func awaitVolumes(ctx context.Context, ui *terminal.Printer, c api.Client, m *Ma
 		ui.Step("note", "you may not list PersistentVolumes, so it is unknown whether the cluster has deleted those of the copy")
 		return nil
 	case len(pending) > 0:
-		return newError("see 'kubectl describe persistentvolume "+pending[0]+"'", "namespace %s is gone, but after %s its volumes are not: %s", m.Namespace, timeout, abbreviate(pending))
+		return newError("see 'kubectl describe persistentvolume "+pending[0]+"'", "the %s is gone, but after %s its volumes are not: %s", m.Identity, timeout, abbreviate(pending))
 	}
-	return fmt.Errorf("namespace %s is gone, but its volumes are unknown: %w", m.Namespace, err)
+	return fmt.Errorf("the %s is gone, but its volumes are unknown: %w", m.Identity, err)
 }

@@ -53,7 +53,7 @@ func (c *Copy) EnsureShared(ctx context.Context, asks bool) error {
 		case apierrors.IsNotFound(err):
 			missing = append(missing, d)
 		case apierrors.IsForbidden(err):
-			c.ui.Step("note", "the copy uses the cluster's %s, which you may not read to compare with its document", formatName(d.Object))
+			c.ui.StepOnce("note", "the copy uses the cluster's "+formatName(d.Object)+", which you may not read to compare with its document")
 		case err != nil:
 			return fmt.Errorf("read %s: %w", formatName(d.Object), err)
 		case differsFromLive(d.Object, live, served):

@@ -127,7 +127,8 @@ func (x *deriver) guardService(it *item, d *api.Dependency) {
 	}
 
 	// Pods call a neighbor by its short name, which only an alias gives a meaning in the copy.
-	isNeighbor := namespace == x.findOriginal(d.Namespace) && d.Spec.Binding == nil && d.Spec.Target.Service != nil
+	// A guest in the neighbor's namespace needs none.
+	isNeighbor := namespace != x.Namespace && namespace == x.findOriginal(d.Namespace) && d.Spec.Binding == nil && d.Spec.Target.Service != nil
 	target := it.root.Get("spec.target.offer")
 	if d.Spec.Target.Service != nil {
 		target = it.root.Get("spec.target.service")

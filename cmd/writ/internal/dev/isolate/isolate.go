@@ -33,6 +33,7 @@ type Options struct {
 	// Name is a DNS label.
 	Name string
 	// Namespace is the copy's, which the programs were rendered for. Source is the environment's.
+	// They are equal if the environment has no namespace, and the copy is a guest in the context's.
 	Namespace, Source string
 	Settings          render.Copies
 	// Providers are those of the environment that Settings shares.

@@ -52,7 +52,7 @@ func OpenRunning(ctx context.Context, f deploy.Connector, p *project.Project, c 
 	if id != nil && id.Project == p.File.Name {
 		p.Namespace = ""
 		selectEnvironment(p, id.Environment)
-		return OpenCopy(ctx, f, p, copies.Request{Name: id.Name, Unpublished: true})
+		return OpenCopy(ctx, f, p, copies.Request{Name: id.Name, Namespace: id.GetHostNamespace(), Unpublished: true})
 	}
 
 	f.Dir = p.Dir
