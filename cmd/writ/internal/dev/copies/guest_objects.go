@@ -18,19 +18,14 @@ import (
 // anyOrdinal ends an entry of Mark.Generated that stands for the claims of all replicas.
 const anyOrdinal = "*"
 
-// matchesEntry reports whether an entry of Mark.Generated names an object.
-func matchesEntry(entry, k object.Key) bool {
-	if entry == k {
-		return true
-	}
-
-	k.Name = strings.TrimRight(k.Name, "0123456789") + anyOrdinal
-	return entry == k
+// matchesAnyEntry reports whether entries like those of Mark.Generated name an object.
+func matchesAnyEntry(entries []object.Key, k object.Key) bool {
+	anyReplica := k
+	anyReplica.Name = strings.TrimRight(k.Name, "0123456789") + anyOrdinal
+	return slices.Contains(entries, k) || slices.Contains(entries, anyReplica)
 }
 
-func (m *Mark) hasGenerated(k object.Key) bool {
-	return slices.ContainsFunc(m.Generated, func(entry object.Key) bool { return matchesEntry(entry, k) })
-}
+func (m *Mark) hasGenerated(k object.Key) bool { return matchesAnyEntry(m.Generated, k) }
 
 // listClaimEntries returns an entry for each claim template of a StatefulSet.
 func listClaimEntries(namespace string, set object.Object) (entries []object.Key) {

@@ -136,11 +136,11 @@ func (l *Lock) Remove(ctx context.Context, ui *terminal.Printer, c *deploy.Clust
 		if err := writeMark(ctx, c.Direct, m, nil); err != nil {
 			return err
 		}
+		if m.IsGuest {
+			return removeGuest(ctx, ui, c, m, o)
+		}
 		if err := deleteRelease(ctx, c, m, o); err != nil {
 			return err
-		}
-		if m.IsGuest {
-			return deleteGuestRemains(ctx, ui, c, m, o.Timeout)
 		}
 		return deleteRemains(ctx, c, m)
 	})
@@ -198,39 +198,6 @@ func deleteRemains(ctx context.Context, c *deploy.Cluster, m *Mark) error {
 	}
 	hint := "remove the copy again when those can be listed; or " + deletion
 	return newError(hint, "the %s is stopped, but namespace %s stays, because it may have other objects: cannot list %s", m.Identity, m.Namespace, abbreviate(found.unlisted))
-}
-
-// deleteGuestRemains deletes a guest's objects. The mark goes last, so that a removal which does
-// not finish is listed, and can be repeated.
-func deleteGuestRemains(ctx context.Context, ui *terminal.Printer, c *deploy.Cluster, m *Mark, timeout time.Duration) error {
-	deadline := time.Now().Add(timeout)
-	for {
-		own, err := listGuestObjects(ctx, ui, c, m)
-		if err != nil {
-			return err
-		}
-		if len(own) == 0 {
-			return deleteMark(ctx, c.Direct, m)
-		}
-		if err := deleteObjects(ctx, c.Direct, own); err != nil {
-			return err
-		}
-
-		if time.Now().After(deadline) {
-			var names []string
-			for _, o := range own {
-				names = append(names, formatName(o))
-			}
-			hint := "see what uses them or has a finalizer on them, and run '" + m.FormatRemoval() + "'"
-			return newError(hint, "the %s is stopped, but after %s these of its objects are not gone: %s", m.Identity, timeout, abbreviate(names))
-		}
-
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(5 * pollInterval):
-		}
-	}
 }
 
 func deleteObjects(ctx context.Context, c api.Client, objects []object.Object) error {

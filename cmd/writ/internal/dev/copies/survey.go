@@ -10,12 +10,10 @@ import (
 	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
-	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/isolate"
 )
@@ -78,67 +76,6 @@ func surveyNamespace(ctx context.Context, c *deploy.Cluster, m *Mark) (s survey,
 
 	slices.Sort(s.foreign)
 	return s, nil
-}
-
-// listGuestObjects returns what is left of a guest after its release is deleted, apart from the
-// mark. It includes the objects whose deletion has begun.
-func listGuestObjects(ctx context.Context, ui *terminal.Printer, c *deploy.Cluster, m *Mark) ([]object.Object, error) {
-	kinds, err := c.Direct.Kinds(ctx)
-	if err != nil && !errors.As(err, new(*api.IncompleteDiscoveryError)) {
-		return nil, fmt.Errorf("read API discovery: %w", err)
-	}
-	if err != nil {
-		ui.StepOnce("warning", fmt.Sprintf("it is unknown whether the copy leaves objects of some kinds: %v", err))
-	}
-	kinds = slices.DeleteFunc(slices.Clone(kinds), func(k api.Kind) bool { return !k.Namespaced })
-
-	objects, unlisted, err := listContents(ctx, c.Direct, kinds, m)
-	if err != nil {
-		return nil, err
-	}
-	if len(unlisted) > 0 {
-		return nil, newError("remove the copy again when those can be listed", "the %s is stopped, but may have more objects: cannot list %s", m.Identity, abbreviate(unlisted))
-	}
-	isHeld, err := findHeldByOthers(ctx, c, m, objects)
-	if err != nil {
-		return nil, err
-	}
-
-	return slices.DeleteFunc(objects, func(o object.Object) bool {
-		hasLabel := isLabeled(o) && o.Meta().Labels[isolate.Label] == m.label
-		isRecorded := m.hasGenerated(o.Key()) && (isGenerated(o) || isByCluster(o))
-		return o.Key() == m.getHolderKey() || isHeld[o.Key()] || (!hasLabel && !isRecorded)
-	}), nil
-}
-
-// findHeldByOthers returns the objects of the other releases and instances in a guest's namespace.
-// They may have taken a name that the guest no longer uses.
-func findHeldByOthers(ctx context.Context, c *deploy.Cluster, m *Mark, objects []object.Object) (map[object.Key]bool, error) {
-	releases, err := c.List(ctx, api.ReleaseKind, api.ListOptions{Namespace: m.Namespace})
-	if err != nil {
-		return nil, fmt.Errorf("list the releases in namespace %s: %w", m.Namespace, err)
-	}
-
-	isHeld := map[object.Key]bool{}
-	for _, o := range releases.Items {
-		release, err := api.Decode[api.Release](o)
-		if err != nil {
-			return nil, err
-		}
-		for _, item := range release.Spec.Inventory {
-			isHeld[object.Key{Group: item.Group, Kind: item.Kind, Namespace: item.Namespace, Name: item.Name}] = true
-		}
-	}
-
-	for _, o := range objects {
-		if isLabeled(o) || isGenerated(o) {
-			continue
-		}
-		for _, provisioned := range access.ReadInstanceStatus(o).Provisioned {
-			isHeld[provisioned.Key(m.Namespace)] = true
-		}
-	}
-	return isHeld, nil
 }
 
 func listContents(ctx context.Context, c api.Client, kinds []api.Kind, m *Mark) (objects []object.Object, unlisted []string, _ error) {

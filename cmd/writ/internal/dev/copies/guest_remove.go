@@ -1,0 +1,173 @@
+package copies
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
+	"github.com/writ-dev/writ/cmd/writ/internal/dev/isolate"
+)
+
+// guestSurvey is what a namespace has of its guest, apart from the mark and the lock.
+type guestSurvey struct {
+	// own are the objects to delete. The cluster deletes their dependents, such as pods.
+	own, dependents []object.Object
+	// unlisted names the kinds that could not be read.
+	unlisted []string
+	// uids has the objects of all reads so far, since a dependent outlasts its owner.
+	uids map[string]bool
+}
+
+// removeGuest deletes a guest's objects, and waits until they are gone. The mark goes last, so
+// that a removal which does not finish is listed, and can be repeated.
+func removeGuest(ctx context.Context, ui *terminal.Printer, c *deploy.Cluster, m *Mark, o deploy.Options) error {
+	s := &guestSurvey{uids: map[string]bool{}}
+	if err := s.read(ctx, ui, c, m); err != nil {
+		return err
+	}
+	if err := deleteRelease(ctx, c, m, o); err != nil {
+		return err
+	}
+
+	deadline := time.Now().Add(o.Timeout)
+	for {
+		if err := s.read(ctx, ui, c, m); err != nil {
+			return err
+		}
+		if err := deleteObjects(ctx, c.Direct, s.own); err != nil {
+			return err
+		}
+
+		var remaining []string
+		for _, left := range slices.Concat(s.own, s.dependents) {
+			remaining = append(remaining, formatName(left))
+		}
+		switch {
+		case len(s.unlisted) > 0:
+			hint := "remove the copy again when those can be listed"
+			return newError(hint, "the %s is stopped, but may have more objects: cannot list %s", m.Identity, abbreviate(s.unlisted))
+		case len(remaining) == 0:
+			return deleteMark(ctx, c.Direct, m)
+		case time.Now().After(deadline):
+			hint := "see what uses them or has a finalizer on them, and run '" + m.FormatRemoval() + "'"
+			return newError(hint, "the %s is stopped, but after %s these of its objects are not gone: %s", m.Identity, o.Timeout, abbreviate(remaining))
+		}
+
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(5 * pollInterval):
+		}
+	}
+}
+
+// read updates the survey. It includes the objects whose deletion has begun.
+func (s *guestSurvey) read(ctx context.Context, ui *terminal.Printer, c *deploy.Cluster, m *Mark) error {
+	kinds, err := c.Direct.Kinds(ctx)
+	if errors.As(err, new(*api.IncompleteDiscoveryError)) {
+		ui.StepOnce("warning", fmt.Sprintf("it is unknown whether the copy leaves objects of some kinds: %v", err))
+	} else if err != nil {
+		return fmt.Errorf("read API discovery: %w", err)
+	}
+	kinds = slices.DeleteFunc(slices.Clone(kinds), func(k api.Kind) bool { return !k.Namespaced })
+
+	objects, unlisted, err := listContents(ctx, c.Direct, kinds, m)
+	if err != nil {
+		return err
+	}
+	isHeld, err := findHeldByOthers(ctx, c, m, objects)
+	if err != nil {
+		return err
+	}
+
+	s.own = nil
+	s.unlisted = unlisted
+	var others []object.Object
+	for _, o := range objects {
+		hasLabel := isLabeled(o) && o.Meta().Labels[isolate.Label] == m.label
+		isRecorded := m.hasGenerated(o.Key()) && (isGenerated(o) || isByCluster(o))
+		switch {
+		case o.Key() == m.getHolderKey(), isHeld[o.Key()]:
+		case hasLabel, isRecorded:
+			s.own = append(s.own, o)
+			s.uids[o.Meta().UID] = true
+		default:
+			others = append(others, o)
+		}
+	}
+
+	s.dependents = s.selectDependents(others)
+	return nil
+}
+
+// selectDependents returns the objects that only the guest's objects own, directly or not.
+func (s *guestSurvey) selectDependents(objects []object.Object) (dependents []object.Object) {
+	isForeign := func(owner object.OwnerReference) bool { return !s.uids[owner.UID] }
+	for {
+		known := len(s.uids)
+		dependents = nil
+		for _, o := range objects {
+			if owners := o.Meta().OwnerReferences; len(owners) > 0 && !slices.ContainsFunc(owners, isForeign) {
+				dependents = append(dependents, o)
+				s.uids[o.Meta().UID] = true
+			}
+		}
+
+		if len(s.uids) == known {
+			return dependents
+		}
+	}
+}
+
+// findHeldByOthers returns the objects of the other releases and instances in a guest's namespace.
+// They may have taken a name that the guest no longer uses.
+func findHeldByOthers(ctx context.Context, c *deploy.Cluster, m *Mark, objects []object.Object) (map[object.Key]bool, error) {
+	releases, err := c.List(ctx, api.ReleaseKind, api.ListOptions{Namespace: m.Namespace})
+	if err != nil {
+		return nil, fmt.Errorf("list the releases in namespace %s: %w", m.Namespace, err)
+	}
+
+	isHeld := map[object.Key]bool{}
+	for _, o := range releases.Items {
+		if o.Name() == m.Release {
+			continue
+		}
+
+		release, err := api.Decode[api.Release](o)
+		if err != nil {
+			return nil, err
+		}
+		for _, item := range release.Spec.Inventory {
+			isHeld[object.Key{Group: item.Group, Kind: item.Kind, Namespace: item.Namespace, Name: item.Name}] = true
+		}
+	}
+
+	for _, o := range objects {
+		if isLabeled(o) || isGenerated(o) {
+			continue
+		}
+		for _, provisioned := range access.ReadInstanceStatus(o).Provisioned {
+			isHeld[provisioned.Key(m.Namespace)] = true
+		}
+	}
+
+	var claims []object.Key
+	for _, o := range objects {
+		if isHeld[o.Key()] {
+			claims = append(claims, listClaimEntries(m.Namespace, o)...)
+		}
+	}
+	for _, o := range objects {
+		if matchesAnyEntry(claims, o.Key()) {
+			isHeld[o.Key()] = true
+		}
+	}
+	return isHeld, nil
+}
