@@ -15,6 +15,12 @@ type routeKind struct {
 	backends []field
 	// hosts is the result of ListHostFields. The first entry of a route decides which requests it gets.
 	hosts [][2]string
+	// paths says where the conditions for a backend are. It is zero if Writ does not know them.
+	paths pathField
+	// listParents returns the result of ListRouteParents. It may be nil.
+	listParents func(namespace string, root Node) []string
+	// isFilter says that the backends help with the requests of other routes, and are not exposed.
+	isFilter bool
 }
 
 var routeTable = map[string]routeKind{
@@ -22,31 +28,39 @@ var routeTable = map[string]routeKind{
 		backends: []field{
 			{path: "spec.defaultBackend.service", port: "port"},
 			{path: "spec.rules.http.paths.backend.service", port: "port"},
+			{path: "spec.defaultBackend.resource", isTyped: true},
+			{path: "spec.rules.http.paths.backend.resource", isTyped: true},
 		},
-		hosts: [][2]string{{"spec.rules", "host"}, {"spec.tls", "hosts"}},
+		hosts:       [][2]string{{"spec.rules", "host"}, {"spec.tls", "hosts"}},
+		paths:       pathField{rules: "spec.rules.http.paths", path: "path", pathType: "pathType"},
+		listParents: listIngressClass,
 	},
-	"HTTPRoute.gateway.networking.k8s.io": {backends: gatewayBackends, hosts: [][2]string{{"spec", "hostnames"}}},
-	"GRPCRoute.gateway.networking.k8s.io": {backends: gatewayBackends, hosts: [][2]string{{"spec", "hostnames"}}},
-	"TCPRoute.gateway.networking.k8s.io":  {backends: gatewayBackends},
-	"TLSRoute.gateway.networking.k8s.io":  {backends: gatewayBackends, hosts: [][2]string{{"spec", "hostnames"}}},
-	"UDPRoute.gateway.networking.k8s.io":  {backends: gatewayBackends},
+	"HTTPRoute." + GatewayGroup: {
+		backends: gatewayBackends, hosts: gatewayHosts, listParents: listGatewayNames,
+		paths: pathField{rules: "spec.rules", matches: "matches", path: "path.value", pathType: "path.type"},
+	},
+	"GRPCRoute." + GatewayGroup: {backends: gatewayBackends, hosts: gatewayHosts, listParents: listGatewayNames},
+	"TLSRoute." + GatewayGroup:  {backends: gatewayBackends, hosts: gatewayHosts, listParents: listGatewayNames},
+	"TCPRoute." + GatewayGroup:  {backends: gatewayBackends, listParents: listGatewayNames},
+	"UDPRoute." + GatewayGroup:  {backends: gatewayBackends, listParents: listGatewayNames},
 	openShiftRoute: {
 		backends: []field{
 			{path: "spec.to", use: TargetPort},
 			{path: "spec.alternateBackends", use: TargetPort},
 		},
 		hosts: [][2]string{{"spec", "host"}},
+		paths: pathField{rules: "spec", path: "path"},
 	},
-	"IngressRoute.traefik.io":              {backends: traefikBackends},
-	"IngressRouteTCP.traefik.io":           {backends: traefikBackends},
+	"IngressRoute.traefik.io":              {backends: traefikBackends, paths: traefikMatches},
+	"IngressRouteTCP.traefik.io":           {backends: traefikBackends, paths: traefikMatches},
 	"IngressRouteUDP.traefik.io":           {backends: traefikBackends},
 	"TraefikService.traefik.io":            {backends: traefikBackends},
-	"IngressRoute.traefik.containo.us":     {backends: traefikBackends},
-	"IngressRouteTCP.traefik.containo.us":  {backends: traefikBackends},
+	"IngressRoute.traefik.containo.us":     {backends: traefikBackends, paths: traefikMatches},
+	"IngressRouteTCP.traefik.containo.us":  {backends: traefikBackends, paths: traefikMatches},
 	"IngressRouteUDP.traefik.containo.us":  {backends: traefikBackends},
 	"TraefikService.traefik.containo.us":   {backends: traefikBackends},
-	"Middleware.traefik.io":                {backends: traefikMiddlewares},
-	"Middleware.traefik.containo.us":       {backends: traefikMiddlewares},
+	"Middleware.traefik.io":                {backends: traefikMiddlewares, isFilter: true},
+	"Middleware.traefik.containo.us":       {backends: traefikMiddlewares, isFilter: true},
 	"TargetGroupBinding.elbv2.k8s.aws":     {backends: []field{{path: "spec.serviceRef", port: "port"}}},
 	"TargetGroupBinding.eks.amazonaws.com": {backends: []field{{path: "spec.serviceRef", port: "port"}}},
 	"HTTPProxy.projectcontour.io": {
@@ -55,6 +69,7 @@ var routeTable = map[string]routeKind{
 			{path: "spec.tcpproxy.services", port: "port"},
 		},
 		hosts: [][2]string{{"spec.virtualhost", "fqdn"}},
+		paths: pathField{rules: "spec.routes", matches: "conditions", path: "prefix"},
 	},
 	"VirtualServer.k8s.nginx.org":         {backends: nginxBackends, hosts: [][2]string{{"spec", "host"}}},
 	"VirtualServerRoute.k8s.nginx.org":    {backends: nginxBackends},
@@ -77,12 +92,18 @@ var routeTable = map[string]routeKind{
 	"Certificate.cert-manager.io":       {hosts: [][2]string{{"spec", "dnsNames"}, {"spec", "commonName"}}},
 }
 
+// GatewayGroup is the API group of the Gateway API.
+const GatewayGroup = "gateway.networking.k8s.io"
+
 const (
 	openShiftRoute = "Route.route.openshift.io"
 	istioRoute     = "VirtualService.networking.istio.io"
 )
 
 var (
+	gatewayHosts   = [][2]string{{"spec", "hostnames"}}
+	traefikMatches = pathField{rules: "spec.routes", expression: "match"}
+
 	gatewayBackends = []field{
 		{path: "spec.rules.backendRefs", namespace: "namespace", port: "port", isTyped: true},
 		{path: "spec.rules.filters.requestMirror.backendRef", namespace: "namespace", port: "port", isTyped: true},
@@ -103,6 +124,9 @@ var (
 // IsRoute reports whether ListRouteBackends knows the kind of k.
 func IsRoute(k object.Key) bool { return routeTable[FormatKind(k)].backends != nil }
 
+// IsGatewayRoute reports whether k is of a route of the Gateway API.
+func IsGatewayRoute(k object.Key) bool { return k.Group == GatewayGroup && IsRoute(k) }
+
 // ListHostFields returns where a kind has its hosts: each entry is the path of some maps, and a member of those.
 func ListHostFields(k object.Key) [][2]string { return routeTable[FormatKind(k)].hosts }
 
@@ -119,7 +143,12 @@ func ListRouteHosts(o object.Object) []string {
 // ListRouteBackends returns the Services to which an ingress controller or a load balancer
 // connects because of o. An empty Port means all ports. With TargetPort, a number is a port
 // of the pods.
-func ListRouteBackends(o object.Object) (backends []Reference) {
+func ListRouteBackends(o object.Object) []Reference {
+	return slices.DeleteFunc(listBackends(o), func(r Reference) bool { return FormatKind(r.Target) != service })
+}
+
+// listBackends also returns the backends that are no Services.
+func listBackends(o object.Object) (backends []Reference) {
 	if o.IsZero() || !IsRoute(o.Key()) {
 		return nil
 	}
@@ -138,7 +167,7 @@ func ListRouteBackends(o object.Object) (backends []Reference) {
 			if kind == openShiftRoute {
 				r.Port = root.Text("spec.port.targetPort")
 			}
-			if r.resolveAddress() && FormatKind(r.Target) == service {
+			if FormatKind(r.Target) != service || r.resolveAddress() {
 				backends = append(backends, r)
 			}
 		}

@@ -13,9 +13,10 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/protection"
+	"github.com/writ-dev/writ/cluster/reference"
 )
 
-// DescribeOpenedAccess lists the traffic that a NetworkPolicy, Service, Ingress or
+// DescribeOpenedAccess lists the traffic that a NetworkPolicy, Service, route or
 // workload admits and did not before. Each text continues a sentence that starts
 // with the object's name.
 func DescribeOpenedAccess(old, new object.Object) []string {
@@ -25,8 +26,8 @@ func DescribeOpenedAccess(old, new object.Object) []string {
 		return compareAs(old, new, comparePolicies)
 	case is(api.Service):
 		return compareAs(old, new, compareServices)
-	case is(api.Ingress):
-		return compareAs(old, new, compareIngresses)
+	case !new.IsZero() && reference.IsRoute(new.Key()):
+		return compareRoutes(old, new)
 	case slices.ContainsFunc(api.Workloads, is):
 		return findAdded(listHostPorts(old), listHostPorts(new))
 	}
@@ -115,15 +116,22 @@ func listExposedPorts(s *corev1.Service) []string {
 	return out
 }
 
-func compareIngresses(old, new *networkingv1.Ingress) []string {
-	out := findAdded(listRoutes(old), listRoutes(new))
-	if old.Name == "" || new.Name == "" {
+func compareRoutes(old, new object.Object) []string {
+	out := findAdded(listExposures(old), listExposures(new))
+	if old.IsZero() {
 		return out
 	}
-	if class := findIngressClass(new); class != "" && class != findIngressClass(old) {
-		out = append(out, "is served by ingress class "+class)
-	}
 
+	for _, parent := range findAdded(reference.ListRouteParents(old), reference.ListRouteParents(new)) {
+		out = append(out, "is served by "+parent)
+	}
+	if api.Ingress.Is(new) {
+		out = append(out, compareAs(old, new, compareProtections)...)
+	}
+	return out
+}
+
+func compareProtections(old, new *networkingv1.Ingress) (out []string) {
 	before, _ := protection.Read(old)
 	after, _ := protection.Read(new)
 	if before.BasicAuth != nil && after.BasicAuth == nil {
@@ -139,13 +147,6 @@ func compareIngresses(old, new *networkingv1.Ingress) []string {
 	return append(out, compareSources(formatRanges(before.Allow), formatRanges(after.Allow))...)
 }
 
-func findIngressClass(in *networkingv1.Ingress) string {
-	if in.Spec.IngressClassName != nil {
-		return *in.Spec.IngressClassName
-	}
-	return in.Annotations["kubernetes.io/ingress.class"]
-}
-
 func formatRanges(ranges []netip.Prefix) (texts []string) {
 	for _, r := range ranges {
 		texts = append(texts, r.String())
@@ -153,31 +154,32 @@ func formatRanges(ranges []netip.Prefix) (texts []string) {
 	return texts
 }
 
-func listRoutes(in *networkingv1.Ingress) []string {
-	var out []string
-	add := func(b networkingv1.IngressBackend, at string) {
-		backend := "a backend"
-		if s := b.Service; s != nil {
-			backend = "Service " + s.Name + ":" + cmp.Or(s.Port.Name, fmt.Sprint(s.Port.Number))
-		} else if b.Resource != nil {
-			backend = b.Resource.Kind + " " + b.Resource.Name
+func listExposures(route object.Object) (out []string) {
+	for _, rule := range reference.ListRouteRules(route) {
+		target := rule.Backend.Target
+		backend := target.Name
+		if target.Namespace != route.Namespace() {
+			backend = target.Namespace + "/" + backend
 		}
-		out = append(out, "exposes "+backend+" at "+at)
-	}
-	if b := in.Spec.DefaultBackend; b != nil {
-		add(*b, "any host and path")
-	}
-	for _, r := range in.Spec.Rules {
-		if r.HTTP == nil {
-			continue
+		if rule.Backend.Port != "" {
+			backend += ":" + rule.Backend.Port
 		}
-		for _, p := range r.HTTP.Paths {
-			at := cmp.Or(r.Host, "*") + p.Path
-			if p.PathType != nil && *p.PathType == networkingv1.PathTypeExact {
-				at = "exactly " + at
-			}
-			add(p.Backend, at)
-		}
+		out = append(out, "exposes "+target.Kind+" "+backend+describeRequests(rule))
 	}
 	return out
+}
+
+// describeRequests returns " at HOST/PATH", or "" if Writ cannot read the conditions of the kind.
+func describeRequests(rule reference.RouteRule) string {
+	switch {
+	case rule.Expression != "":
+		return " at " + rule.Expression
+	case rule.IsExact:
+		return " at exactly " + cmp.Or(rule.Host, "*") + rule.Path
+	case rule.Host != "" || rule.Path != "":
+		return " at " + cmp.Or(rule.Host, "*") + rule.Path
+	case len(reference.ListHostFields(rule.Route)) > 0:
+		return " at any host and path"
+	}
+	return ""
 }

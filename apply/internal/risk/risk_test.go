@@ -34,6 +34,12 @@ func TestRisks(t *testing.T) {
 		block   = "networking.k8s.io/v1 NetworkPolicy|spec: {ingress: [{from: [{ipBlock: {cidr: $}}], ports: [{port: 80}]}]}"
 		service = "v1 Service|spec: {ports: [{port: 80}], $}"
 		ingress = "networking.k8s.io/v1 Ingress|spec: {rules: [{host: $, http: {paths: [{path: /, backend: {service: {name: s, port: {number: 80}}}}]}}]}"
+		classed = "networking.k8s.io/v1 Ingress|spec: {ingressClassName: $, defaultBackend: {service: {name: s, port: {name: http}}}}"
+		route   = "gateway.networking.k8s.io/v1 HTTPRoute|spec: {hostnames: [a.test], rules: [{backendRefs: [{name: s, port: 80}], $}]}"
+		parent  = "gateway.networking.k8s.io/v1 HTTPRoute|spec: {parentRefs: [{$}], rules: [{backendRefs: [{name: s, port: 80}]}]}"
+		tcp     = "gateway.networking.k8s.io/v1alpha2 TCPRoute|spec: {rules: [{backendRefs: [{name: s, port: $}]}]}"
+		traefik = "traefik.io/v1alpha1 IngressRoute|spec: {routes: [{match: $, services: [{name: s, port: 80}]}]}"
+		contour = "projectcontour.io/v1 HTTPProxy|spec: {virtualhost: {fqdn: a.test}, routes: [{conditions: [{prefix: $}], services: [{name: s, port: 80}]}]}"
 		guarded = "networking.k8s.io/v1 Ingress|metadata: {name: a, annotations: {$}}, spec: {rules: [{host: a.test}]}"
 		nginx   = "nginx.ingress.kubernetes.io/"
 		claim   = "v1 PersistentVolumeClaim|spec: {accessModes: [ReadWriteOnce], $}"
@@ -64,6 +70,18 @@ func TestRisks(t *testing.T) {
 		{pod, "-", "name: http", ""},
 		{pod, "hostPort: 8080", "-", ""},
 		{ingress, "a.test", "b.test", "exposes Service s:80 at b.test/"},
+		{classed, "-", "a", "exposes Service s:http at any host and path"},
+		{classed, "a", "b", "is served by ingress class b"},
+		{route, "-", "", "exposes Service s:80 at a.test/"},
+		{route, "", "matches: [{path: {type: PathPrefix, value: /}}]", ""},
+		{route, "", "matches: [{path: {value: /a}}, {path: {type: Exact, value: /b}}]", "exposes Service s:80 at a.test/a; exposes Service s:80 at exactly a.test/b"},
+		{route, "", "-", ""},
+		{parent, "namespace: g, name: a", "namespace: g, name: a, kind: Gateway", ""},
+		{parent, "namespace: g, name: a, sectionName: https", "namespace: g, name: a", "is served by Gateway g/a"},
+		{parent, "-", "kind: Service, name: s", ""},
+		{tcp, "80", "81", "exposes Service s:81"},
+		{traefik, "-", "Host(`a.test`)", "exposes Service s:80 at Host(`a.test`)"},
+		{contour, "/a", "/b", "exposes Service s:80 at a.test/b"},
 		{guarded, nginx + "auth-type: basic", "", "asks for no password"},
 		{guarded, "", nginx + "auth-type: basic", ""},
 		{guarded, nginx + "whitelist-source-range: 192.0.2.1", nginx + "allowlist-source-range: 192.0.2.0/24", "accepts clients from 192.0.2.0/24"},

@@ -10,12 +10,12 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/envvar"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render"
 )
@@ -72,14 +72,14 @@ type setting struct {
 type index struct {
 	objects      map[object.Key]object.Object
 	dependencies map[string][]*api.Dependency // by namespace, as the following
-	ingresses    map[string][]networkingv1.IngressSpec
+	routes       map[string][]reference.RouteRule
 }
 
 func newIndex(documents []render.Document) index {
 	x := index{
 		objects:      map[object.Key]object.Object{},
 		dependencies: map[string][]*api.Dependency{},
-		ingresses:    map[string][]networkingv1.IngressSpec{},
+		routes:       map[string][]reference.RouteRule{},
 	}
 	for _, d := range documents {
 		namespace := d.Object.Namespace()
@@ -90,11 +90,8 @@ func newIndex(documents []render.Document) index {
 			if v, err := api.Decode[api.Dependency](d.Object); err == nil {
 				x.dependencies[namespace] = append(x.dependencies[namespace], v)
 			}
-		} else if d.Object.Kind() == "Ingress" {
-			if v, err := api.Decode[networkingv1.Ingress](d.Object); err == nil {
-				x.ingresses[namespace] = append(x.ingresses[namespace], v.Spec)
-			}
 		}
+		x.routes[namespace] = append(x.routes[namespace], reference.ListRouteRules(d.Object)...)
 	}
 	return x
 }

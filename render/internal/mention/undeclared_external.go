@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/envvar"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -22,7 +22,7 @@ func (x index) findExternal(d render.Document, pod *corev1.PodTemplateSpec, sett
 	for _, s := range settings {
 		for _, h := range envvar.FindHosts(s.key, s.text) {
 			host := findExternalName(s.key, s.text, h)
-			if host == "" || x.isInCluster(workload.Namespace, host) || x.isOwnIngressHost(workload.Namespace, pod, host) {
+			if host == "" || x.isInCluster(workload.Namespace, host) || x.isOwnRouteHost(workload.Namespace, pod, host) {
 				continue
 			}
 
@@ -53,30 +53,21 @@ func (x index) isInCluster(namespace, host string) bool {
 	})
 }
 
-// isOwnIngressHost reports whether an Ingress routes a host to the pod.
-func (x index) isOwnIngressHost(namespace string, pod *corev1.PodTemplateSpec, host string) bool {
-	isOwn := func(backend *networkingv1.IngressBackend) bool {
-		if backend == nil || backend.Service == nil {
+// isOwnRouteHost reports whether a route leads from a host to the pod.
+func (x index) isOwnRouteHost(namespace string, pod *corev1.PodTemplateSpec, host string) bool {
+	routes := x.routes[namespace]
+	return slices.ContainsFunc(routes, func(rule reference.RouteRule) bool {
+		isDefaultBackend := rule.Host == "" && rule.Path == ""
+		isNamed := func(other reference.RouteRule) bool {
+			return other.Route == rule.Route && matchesHost(other.Host, host)
+		}
+		if !matchesHost(rule.Host, host) && !(isDefaultBackend && slices.ContainsFunc(routes, isNamed)) {
 			return false
 		}
-		_, service := x.findService(namespace, backend.Service.Name)
-		return service != nil && selectsPod(service, pod)
-	}
 
-	for _, ingress := range x.ingresses[namespace] {
-		for _, rule := range ingress.Rules {
-			if !matchesHost(rule.Host, host) {
-				continue
-			}
-			if isOwn(ingress.DefaultBackend) {
-				return true
-			}
-			if rule.HTTP != nil && slices.ContainsFunc(rule.HTTP.Paths, func(p networkingv1.HTTPIngressPath) bool { return isOwn(&p.Backend) }) {
-				return true
-			}
-		}
-	}
-	return false
+		_, service := x.findService(namespace, rule.Backend.Target.Name)
+		return service != nil && selectsPod(service, pod)
+	})
 }
 
 func (x index) isExternalDeclared(workload object.Key, host string, port int) bool {

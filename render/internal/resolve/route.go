@@ -43,7 +43,7 @@ func listRoutes(k object.Key, root reference.Node) (routes []route) {
 		}
 	case "IngressRoute.traefik.io", "IngressRoute.traefik.containo.us":
 		for _, rule := range spec.Find("routes") {
-			match := fmt.Sprint(spec.Texts("entryPoints"), spec.Has("tls"), rule.Text("priority"), readIngressClass(root))
+			match := fmt.Sprint(spec.Texts("entryPoints"), spec.Has("tls"), rule.Text("priority"), reference.ReadIngressClass(root))
 			routes = append(routes, route{match, rule.Text("match"), formatNames(rule.Texts("services.name")), rule.Path})
 		}
 	}
@@ -63,17 +63,13 @@ func normalizePath(text, pathType string) string {
 	return cmp.Or(text, "/")
 }
 
-func readIngressClass(root reference.Node) string {
-	return cmp.Or(root.Text("spec.ingressClassName"), root.Get("metadata.annotations").Member("kubernetes.io/ingress.class").Text(""))
-}
-
 func listIngressRoutes(root reference.Node) (routes []route) {
 	annotations := root.Get("metadata.annotations")
 	if hasKeyLike(annotations, "/canary", "/conditions.", "/actions.", "router.priority") {
 		return nil // more than the host and path decides
 	}
 
-	controller := readIngressClass(root) + " " + annotations.Member("traefik.ingress.kubernetes.io/router.entrypoints").Text("")
+	controller := reference.ReadIngressClass(root) + " " + annotations.Member("traefik.ingress.kubernetes.io/router.entrypoints").Text("")
 	for _, rule := range root.Find("spec.rules") {
 		if rule.Text("host") == "" {
 			continue // each such Ingress may get its own address

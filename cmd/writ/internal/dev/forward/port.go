@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
-	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -21,9 +20,9 @@ type Port struct {
 	Port               int32
 	// Name is the name of the port in the Service, or "".
 	Name string
-	// Path is the first path that an Ingress routes to the port, or "".
+	// Path is the first path that a route leads to the port, or "".
 	Path string
-	// Via is "Ingress NAME" if an Ingress routes to the port, or else "".
+	// Via is the kind and name of that route, such as "Ingress web", or "".
 	Via string
 }
 
@@ -123,47 +122,27 @@ func ExplainUnforwardable(service *corev1.Service, port corev1.ServicePort) stri
 	return ""
 }
 
-// newPort takes Path and Via from the first Ingress among routes.
+// newPort takes Path and Via from the first of routes that leads HTTP requests to the port.
 func newPort(service *corev1.Service, servicePort corev1.ServicePort, routes []route) Port {
 	port := Port{Namespace: service.Namespace, Service: service.Name, Port: servicePort.Port, Name: servicePort.Name}
 
 	for _, r := range routes {
-		if api.Ingress.Is(r.source) {
-			port.Path = findIngressPath(r.source, port)
-			port.Via = "Ingress " + r.source.Name()
-			break
-		}
-	}
-	return port
-}
+		for _, rule := range reference.ListRouteRules(r.source) {
+			isHTTP := rule.Path != "" || api.Ingress.Is(r.source) // a default backend has no path
+			if !isHTTP || rule.Backend.Path != r.backend.Path {
+				continue
+			}
 
-// findIngressPath returns the first path of an Ingress that leads to port. It is "/" for
-// a port that is only the default backend.
-func findIngressPath(source object.Object, port Port) string {
-	ingress, err := api.Decode[networkingv1.Ingress](source)
-	if err != nil {
-		return "/" // validation reports a malformed Ingress
-	}
-
-	for _, rule := range ingress.Spec.Rules {
-		if rule.HTTP == nil {
-			continue
-		}
-		for _, path := range rule.HTTP.Paths {
-			if isBackend(path.Backend.Service, port) {
-				return cmp.Or(path.Path, "/")
+			via := r.source.Kind() + " " + r.source.Name()
+			if port.Via == "" || (port.Via == via && port.Path == "") {
+				port.Via = via
+				port.Path = rule.Path
 			}
 		}
 	}
-	return "/"
-}
 
-func isBackend(backend *networkingv1.IngressServiceBackend, port Port) bool {
-	if backend == nil || backend.Name != port.Service {
-		return false
+	if port.Via != "" {
+		port.Path = cmp.Or(port.Path, "/")
 	}
-	if backend.Port.Name != "" {
-		return backend.Port.Name == port.Name
-	}
-	return backend.Port.Number == port.Port
+	return port
 }

@@ -85,6 +85,22 @@ func parseDocuments(t *testing.T, text string) []render.Document {
 	return documents
 }
 
+func TestHTTPRouteNamesItsPort(t *testing.T) {
+	ports, _ := ListPublicPorts(parseDocuments(t, `
+{apiVersion: v1, kind: Service, metadata: {name: api, namespace: shop}, spec: {selector: {app: api}, ports: [{port: 80}]}}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: front, namespace: shop}
+spec: {rules: [{matches: [{path: {value: /v1}}], backendRefs: [{name: api, port: 80}]}]}
+`))
+
+	want := []Port{{Namespace: "shop", Service: "api", Port: 80, Path: "/v1", Via: "HTTPRoute front"}}
+	if diff := cmp.Diff(want, ports); diff != "" {
+		t.Errorf("ports (-want +got):\n%s", diff)
+	}
+}
+
 func TestListPublicPorts(t *testing.T) {
 	ports, skipped := ListPublicPorts(parseDocuments(t, publicPortDocuments))
 
@@ -92,7 +108,7 @@ func TestListPublicPorts(t *testing.T) {
 		{Namespace: "shop", Service: "web", Port: 80, Path: "/", Via: "Ingress front"},
 		{Namespace: "shop", Service: "api", Port: 3000, Name: "rest", Path: "/v1", Via: "Ingress front"},
 		{Namespace: "shop", Service: "api", Port: 3001, Name: "grpc"},
-		{Namespace: "shop", Service: "api", Port: 3002, Name: "admin"},
+		{Namespace: "shop", Service: "api", Port: 3002, Name: "admin", Path: "/", Via: "Route admin"},
 	}
 	if diff := cmp.Diff(wantPorts, ports); diff != "" {
 		t.Errorf("ports (-want +got):\n%s", diff)

@@ -19,8 +19,9 @@ func (f *Forwarder) ListAddresses(ports []Port) (addresses []published.Address) 
 		}
 
 		url, _, _ := strings.Cut(formatAddress(port, p.listener.Addr().String()), "  ")
+		_, routeName, _ := strings.Cut(port.Via, " ")
 		addresses = append(addresses, published.Address{
-			URL: url, Note: cmp.Or(port.Via, port.key().String()), Name: cmp.Or(strings.TrimPrefix(port.Via, "Ingress "), port.Service),
+			URL: url, Note: cmp.Or(port.Via, port.key().String()), Name: cmp.Or(routeName, port.Service),
 			Service: api.Service.Key(port.Namespace, port.Service),
 		})
 	}
