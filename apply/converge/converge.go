@@ -21,6 +21,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 )
 
 // State is how far an object is.
@@ -101,10 +102,12 @@ func Of(o object.Object, v View) Status {
 		s, err = evaluateInstance(o)
 	case object.Key{Kind: "PersistentVolumeClaim"}:
 		s, err = evaluateClaim(o, v)
-	case object.Key{Group: api.Ingress.Group, Kind: api.Ingress.Kind}:
-		s, err = evaluateIngress(o)
 	default:
-		s, err = computeKstatus(o)
+		if reference.IsRoute(o.Key()) {
+			s, err = evaluateRoute(o)
+		} else {
+			s, err = computeKstatus(o)
+		}
 	}
 	if err != nil {
 		return Status{Stuck, "Unreadable", err.Error()}
@@ -164,13 +167,6 @@ func service(o object.Object) (Status, error) {
 		return Status{Done, "", message}, nil
 	}
 	return Status{State: Done}, nil
-}
-
-func evaluateIngress(o object.Object) (Status, error) {
-	if hosts := o.Meta().Annotations[api.AnnotationDeniedHosts]; hosts != "" {
-		return Status{Stuck, "HostDenied", "the owner of " + hosts + " does not share it with this namespace"}, nil
-	}
-	return computeKstatus(o)
 }
 
 // dependency is done when its rules are in force; a target that does not

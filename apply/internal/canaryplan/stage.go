@@ -9,6 +9,7 @@ import (
 	"github.com/writ-dev/writ/apply/internal/workload"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 )
 
 // Commit places one commit in its plan.
@@ -101,7 +102,7 @@ func (c Change) mayPrecedeCanary() bool {
 	k := c.Key
 	isWorkflow := hasKind(k, api.WorkflowKind) || (hasKind(k, api.ConfigMap) && strings.HasPrefix(k.Name, api.WorkflowConfigMapPrefix))
 	groupWaits := slices.Contains([]string{api.Job.Group, api.Autoscaler.Group, "admissionregistration.k8s.io"}, k.Group)
-	kindWaits := slices.Contains([]string{"Pod", "Ingress", "PodDisruptionBudget", "ResourceQuota", "LimitRange", "Source"}, k.Kind)
+	kindWaits := reference.IsRoute(k) || slices.Contains([]string{"Pod", "PodDisruptionBudget", "ResourceQuota", "LimitRange", "Source"}, k.Kind)
 
 	return c.Action == Create && !c.IsSuccessor && !isWorkflow && !groupWaits && !kindWaits
 }

@@ -49,6 +49,7 @@ func (g *graph) keepNeeds() {
 			g.keepServicesOf(n)
 		}
 	}
+	g.keepRoutes()
 	g.keepPolicies()
 	g.keepClasses()
 	g.handOverDeclarations()

@@ -275,6 +275,29 @@ func formatRoute(name, host, service string) string {
 	return fmt.Sprintf("{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: %s}, spec: {hostnames: [%s], rules: [{backendRefs: [{name: %s, port: 80}]}]}}", name, host, service)
 }
 
+func TestRouteOutlastsItsReplacementOfAnotherKind(t *testing.T) {
+	const ingress = "{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: web}, spec: {rules: [{host: a.example.com, " +
+		"http: {paths: [{path: /, backend: {service: {name: web, port: {number: 80}}}}]}}]}}"
+	route := formatRoute("web", "a.example.com", "web")
+	app := []string{formatDeployment("web", "v1"), formatService("web", 80)}
+
+	for name, c := range map[string]struct {
+		live, desired []string
+		deferred      int
+	}{
+		"to a Gateway":         {[]string{ingress}, []string{route}, 1},
+		"back":                 {[]string{route}, []string{ingress}, 1},
+		"after a failed apply": {[]string{ingress, route}, []string{route}, 1},
+		"another host":         {[]string{ingress}, []string{formatRoute("web", "b.example.com", "web")}, 0},
+		"the same kind":        {[]string{route}, []string{formatRoute("next", "a.example.com", "web")}, 0},
+	} {
+		got := compute(t, buildInput(t, slices.Concat(c.live, app), slices.Concat(c.desired, app))).Deferred
+		if len(got) != c.deferred {
+			t.Errorf("%s: it defers %v, want %d routes", name, got, c.deferred)
+		}
+	}
+}
+
 func TestNewRouteWaitsOnlyOnAServedHost(t *testing.T) {
 	live := []string{formatRoute("web", "shop.example.com", "web"), formatDeployment("web", "v1"), formatService("web", 80)}
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 )
 
 const fluxPrune = "kustomize.toolkit.fluxcd.io/prune"
@@ -71,7 +72,7 @@ func hasOption(list, option string) bool {
 	return slices.ContainsFunc(strings.Split(list, ","), func(value string) bool { return strings.EqualFold(strings.TrimSpace(value), option) })
 }
 
-// stateless lists, by API group, the kinds that their document fully describes.
+// stateless lists, by API group, the kinds that their document fully describes, other than routes.
 var stateless = map[string][]string{
 	"": {
 		"ConfigMap", "Endpoints", "Event", "LimitRange", "Pod", "PodTemplate", "ReplicationController",
@@ -89,7 +90,7 @@ var stateless = map[string][]string{
 	"discovery.k8s.io":             {"EndpointSlice"},
 	"events.k8s.io":                {"Event"},
 	"flowcontrol.apiserver.k8s.io": {"FlowSchema", "PriorityLevelConfiguration"},
-	"networking.k8s.io":            {"Ingress", "IngressClass", "NetworkPolicy"},
+	"networking.k8s.io":            {"IngressClass", "NetworkPolicy"},
 	"node.k8s.io":                  {"RuntimeClass"},
 	"policy":                       {"PodDisruptionBudget"},
 	"rbac.authorization.k8s.io":    {"ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding"},
@@ -105,7 +106,7 @@ var stateless = map[string][]string{
 func DescribeDataLoss(k object.Key) string {
 	is := func(kind api.Kind) bool { return k.Group == kind.Group && k.Kind == kind.Kind }
 	switch {
-	case slices.Contains(stateless[k.Group], k.Kind):
+	case slices.Contains(stateless[k.Group], k.Kind), reference.IsRoute(k):
 		return ""
 	case is(api.PersistentVolumeClaim):
 		return "the data on its volume is lost, unless the volume's reclaim policy is Retain"
