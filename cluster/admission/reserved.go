@@ -83,6 +83,7 @@ var clientKeys = []string{
 	api.AnnotationReadyCondition,
 	api.AnnotationRelease,
 	api.AnnotationReplace,
+	api.AnnotationRequiresTLS,
 	api.AnnotationRestarted,
 	api.AnnotationRetryCertificate,
 	api.AnnotationRotate,

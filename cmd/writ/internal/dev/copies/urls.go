@@ -88,6 +88,9 @@ func listRouteURLs(route object.Object, hasPortsInStatus bool) (urls []string) {
 }
 
 func hasTLS(route object.Object, root reference.Node, host string) bool {
+	if route.Meta().Annotations[api.AnnotationRequiresTLS] == "true" {
+		return true
+	}
 	if !api.Ingress.Is(route) {
 		return root.Has("spec.tls") || root.Has("spec.virtualhost.tls") || route.Kind() == "TLSRoute"
 	}

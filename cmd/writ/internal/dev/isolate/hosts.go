@@ -16,7 +16,13 @@ import (
 // hasReplaceableHosts reports whether a route of the copy can be kept from getting the
 // environment's requests.
 func hasReplaceableHosts(it *item) bool {
-	return it.is(api.Ingress) || it.key.Kind == "Middleware" || len(ListHosts(it.Document)) > 0
+	return it.is(api.Ingress) || it.key.Kind == "Middleware" || len(ListHosts(it.Document)) > 0 || servesAnyHost(it)
+}
+
+// servesAnyHost reports whether a route of a Gateway could name hosts, and does not.
+func servesAnyHost(it *item) bool {
+	isAttached := reference.IsGatewayRoute(it.key) && len(reference.ListGateways(it.root)) > 0
+	return isAttached && HasKnownHosts(it.key) && len(it.root.Texts("spec.hostnames")) == 0
 }
 
 // HasKnownHosts reports whether k is of a kind of route whose hosts Writ knows.
@@ -31,6 +37,9 @@ func ListHosts(d render.Document) []string { return reference.ListRouteHosts(d.O
 func (x *deriver) replaceHosts(it *item) {
 	if it.is(api.Ingress) {
 		nameAllRules(it)
+	}
+	if servesAnyHost(it) {
+		it.root.Get("spec").SetTexts("hostnames", []string{it.key.Name + ".localhost"})
 	}
 
 	for _, field := range reference.ListHostFields(it.key) {

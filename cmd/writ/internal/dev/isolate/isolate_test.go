@@ -154,6 +154,10 @@ func TestDerive(t *testing.T) {
 			has: `["a.shop.example"] {"name":"edge","namespace":"shop"}`,
 		},
 		{
+			name: "gateway route for any host", documents: []string{"HTTPRoute web spec: {parentRefs: [{name: edge}]}"},
+			has: `"hostnames":["a.web.localhost"]`,
+		},
+		{
 			name:      "what would get the environment's requests or deploy elsewhere",
 			documents: []string{"HTTPRoute web spec: {}", "TargetGroupBinding web spec: {}", "Source web spec: {}", "PersistentVolume /web", "Namespace /shop"},
 			lacks:     "kind",

@@ -6,6 +6,7 @@
 package subset
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -111,7 +112,7 @@ func (g *graph) narrow(roots []object.Key) (Result, error) {
 			continue
 		}
 
-		trimmed, err := g.trimIngress(d.Object, needed)
+		trimmed, err := g.trimRoute(d.Object, needed)
 		if err != nil {
 			return Result{}, err
 		}
@@ -157,26 +158,28 @@ func (g *graph) listUsedWorkloads(consumer object.Key) (used []object.Key) {
 	return used
 }
 
-// trimIngress removes the paths that lead to Services which are left out.
-func (g *graph) trimIngress(o object.Object, needed map[object.Key]bool) (object.Object, error) {
-	if !api.Ingress.Is(o) {
+// trimRoute removes the paths that lead only to Services which are left out.
+func (g *graph) trimRoute(o object.Object, needed map[object.Key]bool) (object.Object, error) {
+	if !api.Ingress.Is(o) && !reference.IsGatewayRoute(o.Key()) {
 		return o, nil
 	}
 
 	isLeftOut := func(backend reference.Node) bool {
-		service := api.Service.Key(o.Namespace(), backend.Text("service.name"))
+		service := api.Service.Key(cmp.Or(backend.Text("namespace"), o.Namespace()), backend.Text("name"))
 		_, isDocument := g.state.Get(service)
 		return isDocument && !needed[service]
 	}
 
 	tree := o.Tree()
 	spec := reference.Node{Value: tree}.Get("spec")
-	if isLeftOut(spec.Get("defaultBackend")) {
+	if isLeftOut(spec.Get("defaultBackend.service")) {
 		spec.Remove("defaultBackend")
 	}
 	spec.RemoveItems("rules", func(rule reference.Node) bool {
-		rule.Get("http").RemoveItems("paths", func(path reference.Node) bool { return isLeftOut(path.Get("backend")) })
-		return rule.Has("http") && !rule.Has("http.paths")
+		hadBackends := rule.Has("http") || len(rule.Find("backendRefs")) > 0
+		rule.Get("http").RemoveItems("paths", func(path reference.Node) bool { return isLeftOut(path.Get("backend.service")) })
+		rule.RemoveItems("backendRefs", isLeftOut)
+		return hadBackends && !rule.Has("http.paths") && !rule.Has("backendRefs")
 	})
 	return object.FromTree(tree)
 }

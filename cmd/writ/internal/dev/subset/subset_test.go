@@ -129,6 +129,20 @@ func TestNarrowTrimsIngress(t *testing.T) {
 	}
 }
 
+func TestNarrowTrimsHTTPRoute(t *testing.T) {
+	route := formatDocument("gateway.networking.k8s.io/v1", "HTTPRoute", "all", "spec: {rules: [{backendRefs: [{name: web}]}, {backendRefs: [{name: admin}]}]}")
+	s := &Selection{options: Options{Only: []string{"web"}}}
+	b, err := s.Narrow(&render.Bundle{Documents: parseDocuments(t, shop+route)})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	d, _ := b.Find(object.Key{Group: "gateway.networking.k8s.io", Kind: "HTTPRoute", Namespace: "shop", Name: "all"})
+	if got := string(d.Object.MemberJSON("spec")); got != `{"rules":[{"backendRefs":[{"name":"web"}]}]}` {
+		t.Errorf("got %s, want only the rule for web", got)
+	}
+}
+
 func TestNarrowRejectsUnknownWorkload(t *testing.T) {
 	if _, err := narrowShop(t, "serch"); err == nil || !strings.Contains(err.Error(), `no workload "serch"`) {
 		t.Errorf("got error %v", err)
