@@ -67,6 +67,31 @@ func TestPopulateCopiesOnce(t *testing.T) {
 	r.expect(t, data)
 }
 
+// With fsGroup, a volume belongs to root, and its group may write to it.
+func TestPopulateWithoutRoot(t *testing.T) {
+	if os.Getuid() != 0 {
+		t.Skip("only root can run the script as another user")
+	}
+
+	r := newPopulateRun(t)
+	pod := renderRestricted(t, "Worker", "worker", populatedMount)[0].Spec
+	user := &syscall.Credential{Uid: uint32(*pod.SecurityContext.RunAsUser), Groups: []uint32{uint32(*pod.SecurityContext.FSGroup)}, Gid: 1}
+	must(t, os.Chmod(filepath.Dir(r.volume), 0o755))
+	must(t, os.Chown(r.volume, 0, int(user.Groups[0])))
+	must(t, os.Chmod(r.volume, 0o775))
+
+	script := strings.ReplaceAll(pod.InitContainers[0].Command[2], "/.writ-volume", r.volume)
+	cmd := exec.Command("sh", "-c", script, "populate", r.image)
+	cmd.Dir = "/"
+	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: user}
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	if got, want := readTree(t, r.volume), readTree(t, r.image); !maps.Equal(got, want) {
+		t.Errorf("the volume has %v, want %v", got, want)
+	}
+}
+
 func TestPopulateResumes(t *testing.T) {
 	for name, prelude := range map[string]string{
 		"while copying": `cp() { command cp "$@"; rm -r "$3/dir"; exit 1; }`,

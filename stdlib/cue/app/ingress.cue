@@ -17,9 +17,11 @@ import (
 	path: *"/" | =~"^/" | error("a path must begin with /")
 	// port names one of the app's ports.
 	port: *"http" | string | error("must be a name of ports")
-	// class names an IngressClass. It defaults to the cluster's.
+	// class names an IngressClass. It defaults to the environment's Gateway, which gets
+	// an HTTPRoute instead of an Ingress, or else to the cluster's class.
 	class?: #ObjectName
-	// tls serves the hosts over HTTPS. It needs an issuer or a secret.
+	// tls serves the hosts over HTTPS. It needs an issuer or a secret. A Gateway
+	// uses neither, because its listener has the certificate.
 	tls?: {
 		// issuer has the certificate issued and renewed. On Kubernetes it names a
 		// ClusterIssuer of cert-manager; Writ's cluster uses its own ACME authority.
@@ -47,6 +49,8 @@ _#IngressDocument: {
 	out: {
 		apiVersion: "networking.k8s.io/v1"
 		kind:       "Ingress"
+		// The null is not rendered. It marks the Ingresses that a Gateway's route may replace.
+		status: null
 		metadata: #meta & {
 			...
 			name: Name

@@ -1,19 +1,30 @@
 package app
 
-import "regexp"
+import (
+	"regexp"
+	"strings"
+)
 
 // _#Populate makes the init container of a #Mount that sets populate.
 _#Populate: {
 	#name:      _
 	#mount:     _
 	#container: _
+
+	// With #isRestricted, it runs as the first of #users or as the pod's user. Only
+	// root can give the volume itself the owner of the image's directory.
+	#isRestricted: _
+	#users:        _
+	let Script = [if #isRestricted {strings.Replace(_populateScript, "cp -a .writ-staged/. .;", ":;", 1)}, _populateScript][0]
 	out: {
+		...
 		name:  "populate-\(regexp.Find("^.{0,53}[^-]", #name))"
 		image: #container.image
 		if #container.imagePullPolicy != _|_ {imagePullPolicy: #container.imagePullPolicy}
-		command: ["sh", "-c", _populateScript, "populate", #mount.path]
+		command: ["sh", "-c", Script, "populate", #mount.path]
 		env: [{name: "POD_UID", valueFrom: fieldRef: fieldPath: "metadata.uid"}]
-		securityContext: {runAsUser: 0, runAsNonRoot: false}
+		if !#isRestricted {securityContext: {runAsUser: 0, runAsNonRoot: false}}
+		if #isRestricted if len(#users) > 0 {securityContext: {runAsUser: #users[0], ...}}
 		volumeMounts: [{
 			name:      #name
 			mountPath: "/.writ-volume"

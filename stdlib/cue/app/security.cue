@@ -19,6 +19,31 @@ package app
 	}
 }
 
+// _#RestrictedPod has the defaults of podSecurity. The user is a number, since a node
+// refuses to start an image that names its user or runs as root.
+_#RestrictedPod: {
+	...
+	securityContext: {
+		...
+		runAsNonRoot:        *true | _
+		runAsUser:           *65532 | _
+		fsGroup:             *65532 | _
+		fsGroupChangePolicy: *"OnRootMismatch" | _
+		seccompProfile: {type: *"RuntimeDefault" | _, ...}
+	}
+	containers: [..._#RestrictedContainer]
+	initContainers?: [..._#RestrictedContainer]
+}
+
+_#RestrictedContainer: {
+	...
+	securityContext: {
+		...
+		allowPrivilegeEscalation: *false | _
+		capabilities: {drop: *["ALL"] | _, ...}
+	}
+}
+
 // #RBAC has the permissions of a workload's ServiceAccount.
 #RBAC: {
 	// rules apply in the workload's namespace.

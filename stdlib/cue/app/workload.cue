@@ -49,6 +49,10 @@ import (
 	initContainers?: [...#InitContainer]
 	// securityContext applies to every container.
 	securityContext?: #SecurityContext
+	// podSecurity gives the pod and all its containers what the Pod Security level
+	// "restricted" requires, unless other options set those fields. The user and
+	// fsGroup then default to 65532.
+	podSecurity?: "restricted" | error("podSecurity must be \"restricted\"")
 	// rbac grants the pods access to the cluster's API, and adds a Dependency on it.
 	rbac?: #RBAC
 	// pod sets any field of Kubernetes' PodSpec. Lists are appended to the
@@ -127,7 +131,7 @@ import (
 		if sidecars != _|_ || initContainers != _|_ || len(Populated) > 0 {
 			"initContainers": [
 				for n in list.SortStrings(Populated) {
-					(_#Populate & {#name: n, #mount: mounts[n], #container: {image: _container.image, if container.imagePullPolicy != _|_ {imagePullPolicy: container.imagePullPolicy}}}).out
+					(_#Populate & {#name: n, #mount: mounts[n], #isRestricted: podSecurity != _|_, #users: [if container.securityContext.runAsUser != _|_ {container.securityContext.runAsUser}, if securityContext.runAsUser != _|_ {securityContext.runAsUser}], #container: {image: _container.image, if container.imagePullPolicy != _|_ {imagePullPolicy: container.imagePullPolicy}}}).out
 				},
 				if sidecars != _|_ for n in list.SortStrings([for n, _ in sidecars {n}]) {
 					(_#Auxiliary & {#spec: sidecars[n], #fields: {_security, "name": n, restartPolicy: "Always"}}).out
@@ -163,6 +167,7 @@ import (
 		}
 		if pod == _|_ {spec: _pod}
 		if pod != _|_ {spec: (_#Extend & {#base: _pod, #with: pod}).out}
+		if podSecurity != _|_ {spec: _#RestrictedPod}
 	}
 
 	// documents are the rendered objects. They are open: set here any field
@@ -223,6 +228,7 @@ import (
 					if sidecars != _|_ {"sidecars": sidecars}
 					if initContainers != _|_ {"initContainers": initContainers}
 					if securityContext != _|_ {"securityContext": securityContext}
+					if podSecurity != _|_ {"podSecurity": podSecurity}
 					if rbac != _|_ {"rbac": rbac}
 					if pod != _|_ {"pod": pod}
 					if gracePeriod != _|_ {"gracePeriod": gracePeriod}

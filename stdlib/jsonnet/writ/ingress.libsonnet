@@ -26,6 +26,8 @@ local c = import 'check.libsonnet';
     {
       apiVersion: 'networking.k8s.io/v1',
       kind: 'Ingress',
+      // The null is not rendered. It marks the Ingresses that a Gateway's route may replace.
+      status: null,
       metadata: meta + { [f]: s[f] for f in ['name', 'annotations'] if f in s } + issuer,
       spec: {
         [if 'class' in s then 'ingressClassName']: s.class,

@@ -7,7 +7,7 @@ local pick(v, fields) = { [f]: v[f] for f in fields if f in v };
 // inherited are the options that a migration takes from its app.
 local inherited = [
   'namespace', 'image', 'env', 'envFrom', 'resources', 'container', 'config', 'configDir', 'mounts',
-  'dependencies', 'sidecars', 'initContainers', 'securityContext', 'rbac', 'pod', 'gracePeriod',
+  'dependencies', 'sidecars', 'initContainers', 'securityContext', 'podSecurity', 'rbac', 'pod', 'gracePeriod',
 ];
 
 local hasOwnInstance(d) = 'class' in d && !('use' in d || 'offer' in d) && pick(d, ['instance']) != { instance: 'shared' };

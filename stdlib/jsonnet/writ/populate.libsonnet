@@ -37,12 +37,16 @@ local script = |||
   rm -f .writ-staged
 |||;
 
-function(name, mount, container) {
+// With isRestricted, it runs as the user of the container. Only root can give the
+// volume itself the owner of the image's directory.
+function(name, mount, container, isRestricted=false) {
+  local context = std.prune({ runAsUser: std.get(std.get(std.prune(container), 'securityContext', {}), 'runAsUser') }),
+
   name: 'populate-' + std.rstripChars(std.substr(name, 0, 54), '-'),
   image: container.image,
   [if 'imagePullPolicy' in container then 'imagePullPolicy']: container.imagePullPolicy,
-  command: ['sh', '-c', script, 'populate', mount.path],
+  command: ['sh', '-c', if isRestricted then std.strReplace(script, 'cp -a .writ-staged/. .;', ':;') else script, 'populate', mount.path],
   env: [{ name: 'POD_UID', valueFrom: { fieldRef: { fieldPath: 'metadata.uid' } } }],
-  securityContext: { runAsUser: 0, runAsNonRoot: false },
+  securityContext: if isRestricted then context else { runAsUser: 0, runAsNonRoot: false },
   volumeMounts: [{ name: name, mountPath: '/.writ-volume', [if 'subPath' in mount then 'subPath']: mount.subPath }],
 }

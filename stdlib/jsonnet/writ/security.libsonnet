@@ -7,6 +7,19 @@ local group = 'rbac.authorization.k8s.io';
 
 local rules = c.list(c.record({ [f]: c.strings for f in ['verbs', 'apiGroups', 'resources', 'resourceNames', 'nonResourceURLs'] }, ['verbs']));
 
+// withDefaults adds the fields that v lacks, at every depth.
+local withDefaults(v, defaults) =
+  if std.isObject(v) && std.isObject(defaults)
+  then v + { [f]: if f in v then withDefaults(v[f], defaults[f]) else defaults[f] for f in std.objectFields(defaults) }
+  else v;
+
+// The defaults of podSecurity. The user is a number, since a node refuses to start an
+// image that names its user or runs as root.
+local restrictedPod = {
+  securityContext: { runAsNonRoot: true, runAsUser: 65532, fsGroup: 65532, fsGroupChangePolicy: 'OnRootMismatch', seccompProfile: { type: 'RuntimeDefault' } },
+};
+local restrictedContainer = { securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } } };
+
 // grant makes a role and binds it to the ServiceAccount whose metadata is account.
 local grant(key, kind, meta, account, given) = {
   [key]: {
@@ -41,6 +54,13 @@ local grant(key, kind, meta, account, given) = {
   container(context)::
     local own = { [f]: context[f] for f in std.objectFields(context) if f != 'fsGroup' };
     { [if own != {} then 'securityContext']: own },
+
+  // restrict gives a pod's spec the defaults of podSecurity.
+  restrict(pod):: withDefaults(pod, restrictedPod) + {
+    [f]: [withDefaults(container, restrictedContainer) for container in pod[f]]
+    for f in ['containers', 'initContainers']
+    if std.isArray(std.get(pod, f))
+  },
 
   rbac:: c.record({ rules: rules, clusterRules: rules }),
 

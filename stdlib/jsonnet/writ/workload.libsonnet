@@ -31,6 +31,7 @@ local label = 'app.kubernetes.io/name';
     sidecars: c.map(c.name, container.sidecar),
     initContainers: c.list(container.init),
     securityContext: security.context,
+    podSecurity: c.oneOf(['restricted']),
     rbac: security.rbac,
     pod: c.object,
     gracePeriod: c.seconds,
@@ -55,6 +56,7 @@ local label = 'app.kubernetes.io/name';
     local populated = [m for m in std.objectFields(mounts) if service.get(mounts[m], 'populate', false)];
     local claims = service.get(s, 'volumes', {});
     local context = if 'securityContext' in s then security.container(s.securityContext) else {};
+    local secure(pod) = if 'podSecurity' in s then security.restrict(pod) else pod;
     local dependencies = service.get(s, 'dependencies', {});
     {
       local w = self,
@@ -78,7 +80,7 @@ local label = 'app.kubernetes.io/name';
             [if hasDigest then 'config-digest']: digest,
           },
         },
-        spec: override.extend({
+        spec: secure(override.extend({
           serviceAccountName: name,
           containers: [w.container],
           [if hasConfig || std.length(mounts) > 0 then 'volumes']:
@@ -88,10 +90,10 @@ local label = 'app.kubernetes.io/name';
           [if 'restart' in s then 'restartPolicy']: s.restart,
           [if 'securityContext' in s && 'fsGroup' in s.securityContext then 'securityContext']: { fsGroup: s.securityContext.fsGroup },
           [if 'sidecars' in s || 'initContainers' in s || populated != [] then 'initContainers']:
-            [populate(m, mounts[m], w.container) for m in populated]
+            [populate(m, mounts[m], w.container, 'podSecurity' in s) for m in populated]
             + [container.auxiliary(s.sidecars[n], context { name: n, restartPolicy: 'Always' }) for n in std.objectFields(service.get(s, 'sidecars', {}))]
             + [container.auxiliary(i, context { name: i.name }) for i in service.get(s, 'initContainers', [])],
-        }, s, 'pod'),
+        }, s, 'pod')),
       },
 
       documents:: {
