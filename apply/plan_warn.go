@@ -59,10 +59,11 @@ func (p *planner) warnAboutQuotas(ctx context.Context, rollouts []Rollout) error
 	return err
 }
 
-// warnAboutRouting warns of the Ingresses and the Services that do less than their documents suggest.
+// warnAboutRouting warns of the routes and the Services that do less than their documents suggest.
 func (p *planner) warnAboutRouting() {
 	changes := p.buildWarningInput().Changes
 	for _, text := range append(warning.CheckIssuers(changes, p.backend.servesWritKinds()), warning.CheckHeadlessPorts(changes)...) {
 		p.warnOnce(text)
 	}
+	p.warnAboutListeners()
 }

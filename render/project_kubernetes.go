@@ -41,6 +41,8 @@ type Kubernetes struct {
 	Callers map[string]Caller `json:",omitempty"`
 	// Prometheus is nil if Monitors are left out.
 	Prometheus *Prometheus
+	// Gateway serves the option ingress of the library's apps. If it is zero, they get Ingresses.
+	Gateway Gateway `json:",omitzero"`
 	// Facts states what a plan cannot find out about the cluster.
 	Facts Facts `json:",omitzero"`
 }
@@ -65,6 +67,7 @@ func (k *Kubernetes) Override(over *Kubernetes) *Kubernetes {
 	merged := *over
 	merged.Dependencies, merged.Hosts, merged.DNS = cmp.Or(over.Dependencies, k.Dependencies), cmp.Or(over.Hosts, k.Hosts), cmp.Or(over.DNS, k.DNS)
 	merged.Prometheus = cmp.Or(over.Prometheus, k.Prometheus)
+	merged.Gateway = cmp.Or(over.Gateway, k.Gateway)
 	merged.Facts = k.Facts.override(over.Facts)
 	if over.ClusterCIDRs == nil {
 		merged.ClusterCIDRs = k.ClusterCIDRs
@@ -80,7 +83,7 @@ func (k *Kubernetes) Override(over *Kubernetes) *Kubernetes {
 
 func (r *projectReader) readKubernetes(n *yaml.Node, at string) *Kubernetes {
 	k := &Kubernetes{Services: map[string]ForeignService{}}
-	r.fields(n, at, []string{"dependencies", "hosts", "clusterCIDRs", "dns", "services", "callers", "prometheus", "facts"}, func(key string, v *yaml.Node) {
+	r.fields(n, at, []string{"dependencies", "hosts", "clusterCIDRs", "dns", "services", "callers", "prometheus", "gateway", "facts"}, func(key string, v *yaml.Node) {
 		switch at := at + "." + key; key {
 		case "dependencies":
 			k.Dependencies = r.readChoice(v, at, DependenciesEnforce, DependenciesProvision, DependenciesSkip)
@@ -95,6 +98,8 @@ func (r *projectReader) readKubernetes(n *yaml.Node, at string) *Kubernetes {
 			k.Callers = r.readCallers(v, at)
 		case "prometheus":
 			k.Prometheus = r.readPrometheus(v, at)
+		case "gateway":
+			k.Gateway = r.readGateway(v, at)
 		case "facts":
 			k.Facts = r.readFacts(v, at)
 		case "services":

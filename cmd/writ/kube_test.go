@@ -38,6 +38,12 @@ func TestKubePluginPolicies(t *testing.T) {
 	testscript.Run(t, harness.ConfigureScripts(t, "testdata/kubeplugin", map[string]string{"KUBECONFIG": harness.StartKubernetes(t), "TARGET": "kube"}))
 }
 
+// TestKubeLibrary has its own cluster, because it defines the kinds of the Gateway API.
+func TestKubeLibrary(t *testing.T) {
+	testenv.RequireSuite(t, "kube")
+	testscript.Run(t, harness.ConfigureScripts(t, "testdata/kubelibrary", map[string]string{"KUBECONFIG": harness.StartKubernetes(t), "TARGET": "kube"}))
+}
+
 // TestKubeScheduler runs kube-scheduler as a second scheduler of Writ's cluster.
 func TestKubeScheduler(t *testing.T) {
 	testenv.RequireSuite(t, "kube")

@@ -236,7 +236,7 @@ func (l *loader) loadTargets(ctx context.Context, mode Mode) (*Result, error) {
 			}
 		}
 	}
-	if l.crds == nil && (l.Render != nil || len(l.Check.Definitions) > 0 || validated.Strange()) {
+	if l.crds == nil && (l.Render != nil || len(l.Check.Definitions) > 0 || validated.Strange() || l.namesGateway()) {
 		if err := l.loadCRDs(ctx); err != nil {
 			return nil, err
 		}
@@ -385,6 +385,9 @@ func (r *Result) mergePrograms(name string, programs []why.Rendering) (e Environ
 	if err == nil {
 		e.Bundle, err = e.WithEdition(r.Project.File.Edition)
 	}
+	if err == nil {
+		e.Bundle, err = e.WithGateway(r.Project.findGateway(e.Spec))
+	}
 	if settings := r.Project.File.Kubernetes.Override(e.Spec.Kubernetes); settings != nil && e.Bundle != nil {
 		e.Bundle = new(*e.Bundle) // environments can share a program's bundle
 		e.Kubernetes = settings
@@ -413,7 +416,7 @@ func (p *Project) Encode(ctx context.Context, format string, encode func(*Result
 	defer l.close()
 	l.warnOfSetup()
 	wd, _ := os.Getwd() // positions in warnings depend on it
-	key, err := json.Marshal([]any{"render", format, p.Root, p.Dir, wd, p.File, p.Selection, p.KubeVersion, p.Mode, p.Check.Target, p.Check.Anywhere, p.CRDs, p.ClassifyInputs, p.RawErrors})
+	key, err := json.Marshal([]any{"render", format, p.Root, p.Dir, wd, p.File, p.Selection, p.KubeVersion, p.Mode, p.Check.Target, p.Check.Anywhere, p.RenderFor, p.CRDs, p.ClassifyInputs, p.RawErrors})
 	if err != nil {
 		return nil, err
 	}

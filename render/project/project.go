@@ -69,6 +69,9 @@ type Config struct {
 	// Check configures validation. The project's CRDs and policies are filled in
 	// automatically.
 	Check check.Options
+	// RenderFor, with Check.Anywhere, overrides the target of each environment. The target decides
+	// whether apps get Ingresses or the routes of a Gateway.
+	RenderFor check.Target
 	// Policies and CRDs are paths to use in addition to those in writ.yaml.
 	Policies, CRDs []string
 	// KubeVersion overrides the Kubernetes version that [Project.Report] validates each
@@ -96,8 +99,9 @@ type Config struct {
 	// validated. It must not change the bundle that it is given.
 	Derive func(*render.Bundle) (*render.Bundle, error)
 
-	member *membership // set by ListMembers
-	typed  []string    // the paths that Widen has replaced
+	targetOf func(render.Environment) (check.Target, error) // set during a report
+	member   *membership                                    // set by ListMembers
+	typed    []string                                       // the paths that Widen has replaced
 }
 
 // Selection chooses programs and their inputs.

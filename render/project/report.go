@@ -51,6 +51,7 @@ func (p *Project) report(ctx context.Context, o ReportOptions) (*Result, *check.
 	x := &reporter{options: o, failures: &check.Report{}}
 	p.ClassifyInputs = true
 	p.Discover = true
+	p.targetOf = o.TargetOf
 	p.OnError = x.recordErrors
 
 	var err error

@@ -9,6 +9,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
@@ -36,6 +37,11 @@ func (l *loader) validateWithoutCRD(o object.Object) (*schema.Result, error) {
 	}
 	if l.Discover || l.Follow != nil {
 		if found, ok := gitopskind.Check(o); ok {
+			return &found, nil
+		}
+	}
+	if reference.IsGatewayRoute(o.Key()) && l.namesGateway() {
+		if found, ok := gitopskind.CheckRoute(o); ok {
 			return &found, nil
 		}
 	}

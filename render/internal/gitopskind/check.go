@@ -1,5 +1,5 @@
-// Package gitopskind validates the Flux and Argo CD kinds that Writ follows, for
-// repositories that do not contain their CRDs.
+// Package gitopskind validates the Flux and Argo CD kinds that Writ follows, and the
+// HTTPRoutes that it renders, for repositories that do not contain their CRDs.
 //
 // The user's controllers may be newer than kinds.yaml, so an unknown field is an
 // error only if it looks like a typo. The schemas have no defaults and no CEL rules.
@@ -13,12 +13,14 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/structural"
 	"github.com/writ-dev/writ/render/internal/typo"
 	"github.com/writ-dev/writ/render/schema"
 )
 
 const (
 	durationPattern = `^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$`
+	hostnamePattern = `^(\*\.)?[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$`
 	hintNewer       = "if your controller is newer than Writ, supply its CRD: run 'writ schema --from-cluster', or use --crd"
 )
 
@@ -32,9 +34,22 @@ func Check(o object.Object) (found schema.Result, ok bool) {
 		found.Problems = append(findUnknownVersion(o), findMisspeltType(o)...)
 		return found, len(found.Problems) > 0
 	}
+	return validate(o, load()), true
+}
+
+// CheckRoute validates a route of the Gateway API. ok is false if its kind is not known.
+func CheckRoute(o object.Object) (found schema.Result, ok bool) {
+	load, ok := loadSchemas()[o.APIVersion()+" "+o.Kind()]
+	if !ok {
+		return found, false
+	}
+	return validate(o, load()), true
+}
+
+func validate(o object.Object, s *structural.Schema) (found schema.Result) {
 	meta := schema.CheckMeta(o.Kind(), o.Namespace() != "", o)
 	found.Warnings = meta.Warnings
-	for _, p := range append(meta.Problems, load().Validate(o.Kind(), o.Tree())...) {
+	for _, p := range append(meta.Problems, s.Validate(o.Kind(), o.Tree())...) {
 		_, isTypo := p.Fix()
 		switch {
 		case p.Code == api.CodeUnknownField && !isTypo && !strings.HasPrefix(p.Path, ".metadata."):
@@ -50,7 +65,7 @@ func Check(o object.Object) (found schema.Result, ok bool) {
 		}
 		found.Problems = append(found.Problems, p)
 	}
-	return found, true
+	return found
 }
 
 // findUnknownVersion reports an object without a schema if its kind has other versions.

@@ -1,6 +1,6 @@
-# The Flux (up to 2.9) and Argo CD kinds that Writ follows.
+# The Flux (up to 2.9) and Argo CD kinds that Writ follows, and the HTTPRoute that it renders.
 #
-# A type is string, boolean, integer, duration, object (open), any, a name under types,
+# A type is string, boolean, integer, duration, hostname, object (open), any, a name under types,
 # [ITEM], {FIELD: TYPE}, {"*": VALUE} for a map, or an enumeration a|b.
 # FIELD! is required, and FIELD@beta exists only in beta versions.
 kinds:
@@ -316,6 +316,21 @@ kinds:
         syncOverrun: boolean
         timeZone: string
 
+- kind: HTTPRoute
+  group: gateway.networking.k8s.io
+  versions: [v1]
+  fields:
+    spec!:
+      hostnames: [hostname]
+      parentRefs: [{group: string, kind: string, name!: string, namespace: string, port: integer, sectionName: string}]
+      rules:
+      - backendRefs: [{filters: [object], group: string, kind: string, name!: string, namespace: string, port: integer, weight: integer}]
+        filters: [object]
+        matches: [{headers: [object], method: string, path: {type: Exact|PathPrefix|RegularExpression, value: string}, queryParams: [object]}]
+        name: string
+        retry: object
+        sessionPersistence: object
+        timeouts: {backendRequest: string, request: string}
 types:
   Strings: {"*": string}
   Metadata: {annotations: Strings, labels: Strings}

@@ -75,6 +75,8 @@ func (t table) expandType(written any, version string) map[string]any {
 		return map[string]any{"type": name, "x-kubernetes-preserve-unknown-fields": true}
 	case name == "duration":
 		return map[string]any{"type": structural.String, "pattern": durationPattern}
+	case name == "hostname":
+		return map[string]any{"type": structural.String, "pattern": hostnamePattern}
 	case strings.Contains(name, "|"):
 		var values []any
 		for value := range strings.SplitSeq(strings.TrimSuffix(name, "|"), "|") {

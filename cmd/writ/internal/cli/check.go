@@ -172,6 +172,7 @@ func (a *app) checkChange(ctx context.Context, f *checkFlags, c project.Config, 
 // configureCheck returns what check and lsp have in common.
 func (a *app) configureCheck(f *checkFlags) (project.Config, project.ReportOptions, error) {
 	f.src.DefaultToAll, f.src.ImageSuffix = true, compare.CheckImageSuffix
+	f.src.RenderFor = check.Target(f.target)
 	c, err := a.parseConfig(&f.src, "")
 	return c, f.newReportOptions(), err
 }

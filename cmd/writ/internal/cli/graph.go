@@ -111,6 +111,7 @@ func (a *app) readSourceGraph(ctx context.Context, src *sourceFlags, fetch *fetc
 	if err != nil {
 		return nil, err
 	}
+	p.RenderFor = check.Target(targetFlag)
 	p.DiscoverIfDeployed()
 	result, err := p.Load(ctx)
 	if err != nil {

@@ -74,6 +74,7 @@ programs and environments. Each environment is a separate release. All fields ar
     hosts: cilium                          # external host names; or any-address
     clusterCIDRs: [10.0.0.0/8]             # left out of external ranges
     dns: kube-system/kube-dns
+    gateway: edge/public/https             # apps get HTTPRoutes; NAMESPACE/NAME[/LISTENER]
     services:                              # those that Writ cannot read from the cluster
       bank/ledger: {selector: {app: ledger}, ports: ["80:8080"]}
     callers:                               # sources that Writ does not manage

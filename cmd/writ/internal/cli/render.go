@@ -11,6 +11,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/source/sourcetree"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/project"
 )
 
@@ -113,6 +114,7 @@ func (f *exportFlags) selectTarget(ui *terminal.Printer, p *project.Project) err
 		return terminal.Usagef("--target %s: want writ or kube", f.target)
 	}
 
+	p.RenderFor = check.Target(f.target)
 	selected, _ := p.File.Selected(p.Environments) // loading reports the error
 	for _, e := range selected {
 		switch {

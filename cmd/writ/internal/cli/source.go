@@ -17,6 +17,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/lang/worker"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/project"
 )
 
@@ -178,6 +179,7 @@ func (a *app) parseConfig(s *sourceFlags, path string) (c project.Config, err er
 	c = s.Config
 	c.Path, c.ImageSuffix = cmp.Or(path, "."), cmp.Or(c.ImageSuffix, ":unbuilt")
 	c.Mode, c.Check.Anywhere = max(c.Mode, project.SkipPolicies), true
+	c.RenderFor = cmp.Or(c.RenderFor, check.Target(a.cluster.Target))
 	c.Runtime = project.Runtime{Workers: true, Background: &a.workers, Progress: a.ui.ShowCounter, Trace: a.ui.PrintTraces, Warn: a.ui.Warn}
 	if s.follow {
 		c.Follow = &project.Follow{Remotes: func(dir string) []string { return git.ListRemotes(context.Background(), dir) }}
