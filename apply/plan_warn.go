@@ -65,5 +65,4 @@ func (p *planner) warnAboutRouting() {
 	for _, text := range append(warning.CheckIssuers(changes, p.backend.servesWritKinds()), warning.CheckHeadlessPorts(changes)...) {
 		p.warnOnce(text)
 	}
-	p.warnAboutListeners()
 }

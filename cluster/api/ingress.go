@@ -21,15 +21,19 @@ const (
 	IngressController = "writ.dev/ingress"
 )
 
+// FindIngressClass returns the name of the class that an Ingress asks for, or "".
+func FindIngressClass(in *networkingv1.Ingress) string {
+	if in.Spec.IngressClassName != nil {
+		return *in.Spec.IngressClassName
+	}
+	return in.Annotations["kubernetes.io/ingress.class"]
+}
+
 // IsIngressServed reports whether Writ's cluster serves an Ingress. It serves all but
 // those whose class exists and names another controller, so that manifests written for
 // a class such as "nginx" work unchanged.
 func IsIngressServed(in *networkingv1.Ingress, classes []*networkingv1.IngressClass) bool {
-	name := in.Annotations["kubernetes.io/ingress.class"]
-	if in.Spec.IngressClassName != nil {
-		name = *in.Spec.IngressClassName
-	}
-
+	name := FindIngressClass(in)
 	return !slices.ContainsFunc(classes, func(c *networkingv1.IngressClass) bool {
 		isDefault := c.Annotations[networkingv1.AnnotationIsDefaultIngressClass] == "true"
 		isSelected := c.Name == name || name == "" && isDefault

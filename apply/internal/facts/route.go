@@ -14,9 +14,6 @@ import (
 	"github.com/writ-dev/writ/render"
 )
 
-// GatewayGroup is the API group of the Gateway API.
-const GatewayGroup = "gateway.networking.k8s.io"
-
 // IngressClass is the class that an Ingress asks for, and who serves it.
 type IngressClass struct {
 	// Name is render.DefaultClass if the Ingress names no class.
@@ -38,10 +35,7 @@ func (s *Set) FindIngressClass(in *networkingv1.Ingress, isNew bool) Fact[Ingres
 		}
 	}
 
-	name := in.Annotations["kubernetes.io/ingress.class"]
-	if in.Spec.IngressClassName != nil {
-		name = *in.Spec.IngressClassName
-	}
+	name := api.FindIngressClass(in)
 	found := IngressClass{Name: cmp.Or(name, render.DefaultClass)}
 	if s.IsWrit() && api.IsIngressServed(in, classes) {
 		found.Controllers = []string{api.IngressController}
@@ -80,13 +74,13 @@ type Gateway struct {
 
 // FindGateway returns a Gateway and its GatewayClass.
 func (s *Set) FindGateway(namespace, name string) Gateway {
-	found := Gateway{Gateway: s.Get(object.Key{Group: GatewayGroup, Kind: "Gateway", Namespace: namespace, Name: name})}
+	found := Gateway{Gateway: s.Get(object.Key{Group: reference.GatewayGroup, Kind: "Gateway", Namespace: namespace, Name: name})}
 	if found.Gateway.Value.IsZero() {
 		return found
 	}
 
 	found.ClassName = reference.Node{Value: found.Gateway.Value.Tree()}.Text("spec.gatewayClassName")
-	found.Class = s.Get(object.Key{Group: GatewayGroup, Kind: "GatewayClass", Name: found.ClassName})
+	found.Class = s.Get(object.Key{Group: reference.GatewayGroup, Kind: "GatewayClass", Name: found.ClassName})
 	return found
 }
 

@@ -9,13 +9,10 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/writ-dev/writ/apply/internal/facts"
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
 )
-
-func isGatewayRoute(o Object) bool {
-	return o.Group() == facts.GatewayGroup && reference.IsRoute(o.Key())
-}
 
 // checkGatewayAnnotations reports the annotations of Ingress controllers. Only Kong also reads them on routes.
 func checkGatewayAnnotations(keys []string, consequence string) []Finding {
@@ -30,18 +27,48 @@ func checkGatewayAnnotations(keys []string, consequence string) []Finding {
 
 // checkGateways requires that each Gateway of a route exists, has a controller and admits the route.
 func checkGateways(in Input, o Object) (findings []Finding) {
-	if !isGatewayRoute(o) {
+	if !reference.IsGatewayRoute(o.Key()) {
 		return nil
 	}
 
-	parents := reference.Node{Value: o.Tree()}.Find("spec.parentRefs")
-	if len(parents) == 0 {
+	route := reference.Node{Value: o.Tree()}
+	if len(route.Find("spec.parentRefs")) == 0 {
 		return reportUnmet("name a Gateway in spec.parentRefs", "no controller will serve it: it has no parent")
 	}
 
-	for _, parent := range parents {
-		if cmp.Or(parent.Text("kind"), "Gateway") == "Gateway" && cmp.Or(parent.Text("group"), facts.GatewayGroup) == facts.GatewayGroup {
-			findings = append(findings, checkGateway(in, o, parent)...)
+	for _, parent := range listGateways(route) {
+		findings = append(findings, checkGateway(in, o, parent)...)
+	}
+	return findings
+}
+
+// listGateways leaves out the parents of other kinds, such as a ListenerSet.
+func listGateways(route reference.Node) []reference.Node {
+	return slices.DeleteFunc(reference.ListGateways(route), func(parent reference.Node) bool { return cmp.Or(parent.Text("kind"), "Gateway") != "Gateway" })
+}
+
+// listListeners returns the listeners of a Gateway that a route's parent selects.
+func listListeners(gateway object.Object, parent reference.Node) []reference.Node {
+	return slices.DeleteFunc(reference.Node{Value: gateway.Tree()}.Find("spec.listeners"), func(listener reference.Node) bool {
+		return cmp.Or(parent.Text("sectionName"), listener.Text("name")) != listener.Text("name")
+	})
+}
+
+// checkListenerTLS requires that no listener serves plain HTTP for a route that asks for TLS.
+func checkListenerTLS(in Input, o Object) (findings []Finding) {
+	if !reference.IsGatewayRoute(o.Key()) || o.Meta().Annotations[api.AnnotationRequiresTLS] != "true" {
+		return nil
+	}
+
+	isPlain := func(listener reference.Node) bool { return listener.Text("protocol") == "HTTP" }
+	for _, parent := range listGateways(reference.Node{Value: o.Tree()}) {
+		name := reference.FormatParent(o.Namespace(), parent)
+		gateway := in.Facts.FindGateway(cmp.Or(parent.Text("namespace"), o.Namespace()), parent.Text("name")).Gateway
+
+		if !gateway.IsKnown() {
+			findings = append(findings, reportUnknown(gateway.Unknown, "", "%s serves HTTPS", name)...)
+		} else if !gateway.Value.IsZero() && slices.ContainsFunc(listListeners(gateway.Value, parent), isPlain) {
+			findings = append(findings, reportUnmet("name a listener with the protocol HTTPS", "it asks for TLS, but %s serves plain HTTP", name)...)
 		}
 	}
 	return findings
@@ -67,9 +94,8 @@ func checkGateway(in Input, o Object, parent reference.Node) []Finding {
 	}
 
 	own := in.Facts.ReadNamespace(o.Namespace(), object.Object{})
-	for _, listener := range (reference.Node{Value: found.Gateway.Value.Tree()}).Find("spec.listeners") {
-		isSelected := cmp.Or(parent.Text("sectionName"), listener.Text("name")) == listener.Text("name")
-		if isSelected && admitsNamespace(listener, namespace == o.Namespace(), own) && matchesHost(listener.Text("hostname"), reference.ListRouteHosts(o.Object)) {
+	for _, listener := range listListeners(found.Gateway.Value, parent) {
+		if admitsNamespace(listener, namespace == o.Namespace(), own) && matchesHost(listener.Text("hostname"), reference.ListRouteHosts(o.Object)) {
 			return nil
 		}
 	}

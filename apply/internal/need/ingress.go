@@ -10,6 +10,7 @@ import (
 	"github.com/writ-dev/writ/apply/internal/facts"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/protection"
+	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -40,14 +41,16 @@ func checkRedirect(in Input, o Object) []Finding {
 	return checkAnnotations(in, o, keys, "plain HTTP may be served")
 }
 
-func takesAnnotations(o Object) bool { return api.Ingress.Is(o.Object) || isGatewayRoute(o) }
+func takesAnnotations(o Object) bool {
+	return api.Ingress.Is(o.Object) || reference.IsGatewayRoute(o.Key())
+}
 
 func checkAnnotations(in Input, o Object, keys []string, consequence string) (findings []Finding) {
 	if len(keys) == 0 {
 		return nil
 	}
 
-	if isGatewayRoute(o) {
+	if reference.IsGatewayRoute(o.Key()) {
 		findings = checkGatewayAnnotations(keys, consequence)
 	} else {
 		findings = checkIngressAnnotations(findClass(in, o), keys, consequence)

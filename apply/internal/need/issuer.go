@@ -3,7 +3,6 @@ package need
 import (
 	"cmp"
 
-	"github.com/writ-dev/writ/apply/internal/facts"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
@@ -47,7 +46,7 @@ func findIssuer(o Object) (k object.Key, isRequested bool) {
 		ref := reference.Node{Value: o.Tree()}.Get("spec.issuerRef")
 		k = object.Key{Group: ref.Text("group"), Kind: ref.Text("kind"), Name: ref.Text("name")}
 		isRequested = true
-	case api.Ingress.Is(o.Object) || (o.Group() == facts.GatewayGroup && o.Kind() == "Gateway"):
+	case api.Ingress.Is(o.Object) || (o.Group() == reference.GatewayGroup && o.Kind() == "Gateway"):
 		annotations := o.Meta().Annotations
 		k = object.Key{Group: annotations[certManager+"/issuer-group"], Kind: annotations[certManager+"/issuer-kind"], Name: annotations[certManager+"/issuer"]}
 		if name := annotations[certManager+"/cluster-issuer"]; name != "" {

@@ -42,6 +42,7 @@ var table = []need{
 	{name: "https", checkObject: checkRedirect},
 	{name: "ingress-controller", onlyKubernetes: true, checkObject: checkIngressController},
 	{name: "gateway", checkObject: checkGateways},
+	{name: "listener-tls", severity: Required, checkObject: checkListenerTLS},
 	{name: "issuer", onlyKubernetes: true, checkObject: checkIssuer},
 	{name: "storage-class", onlyKubernetes: true, checkObject: checkStorageClasses},
 	{name: "priority-class", onlyKubernetes: true, checkObject: checkPriorityClass},

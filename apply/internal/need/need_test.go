@@ -179,6 +179,10 @@ func TestEveryNeed(t *testing.T) {
 			list(fmt.Sprintf(route, "")), list(fmt.Sprintf(gateway, everyone), fmt.Sprintf(gatewayClass, "True")),
 			list(fmt.Sprintf(gateway, everyone), fmt.Sprintf(gatewayClass, "Unknown")), "x.io/y has not accepted",
 		},
+		"listener-tls": {
+			list(fmt.Sprintf(route, `writ.dev/requires-tls: "true"`)), list(fmt.Sprintf(gateway, "protocol: HTTPS")),
+			list(fmt.Sprintf(gateway, "protocol: HTTP")), "Gateway g/edge serves plain HTTP",
+		},
 		"issuer":         {list(formatIngress("main", "cert-manager.io/cluster-issuer: acme")), list(fmt.Sprintf(issuer, "True")), list(certificate), "ClusterIssuer acme does not exist"},
 		"storage-class":  {list(fmt.Sprintf(claim, "")), list(fmt.Sprintf(storageClass, true)), list(fmt.Sprintf(storageClass, false)), "no default StorageClass; name one of the classes fast"},
 		"priority-class": {list(pods), list(`{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: high}}`), nil, "without the PriorityClass high"},
