@@ -125,7 +125,7 @@ func (c *routeConverter) requireTLS(route reference.Node) {
 	if c.gateway.Listener == "" {
 		name := c.gateway.Namespace + "/" + c.gateway.Name
 		c.reject(".spec.tls", "it asks for TLS, but every listener of Gateway "+name+" would serve it, including those for plain HTTP",
-			"name the HTTPS listener in "+ProjectFile+", as in 'gateway: "+name+"/https', or "+hintKeepIngress)
+			"name the HTTPS listener in "+ProjectFile+", as in 'gateway: "+name+"/LISTENER', or "+hintKeepIngress)
 	}
 
 	annotations := route.Get("metadata").EnsureMap("annotations")

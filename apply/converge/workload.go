@@ -38,7 +38,9 @@ func deployment(o object.Object, v View) (Status, error) {
 	for _, c := range s.Conditions {
 		switch {
 		case c.Type == appsv1.DeploymentReplicaFailure && c.Status == corev1.ConditionTrue:
-			return Status{Stuck, c.Reason, c.Message}, nil
+			if s.ObservedGeneration >= d.Generation && !namesEarlierPod(o, v, c.Message) {
+				return Status{Stuck, c.Reason, c.Message}, nil
+			}
 		case c.Type == appsv1.DeploymentProgressing && c.Status == corev1.ConditionFalse:
 			return v.because(Status{Stuck, c.Reason, c.Message}, newestPods(o, v)), nil
 		}
@@ -69,6 +71,13 @@ func newestPods(o object.Object, v View) []object.Object {
 			strings.Compare(a.Meta().CreationTimestamp, b.Meta().CreationTimestamp))
 	})
 	return v.below(newest.Meta().UID, "", "Pod")
+}
+
+// namesEarlierPod reports whether a message is about a pod of a version that a Deployment replaces.
+func namesEarlierPod(o object.Object, v View, message string) bool {
+	return slices.ContainsFunc(v.below(o.Meta().UID, "apps", "ReplicaSet"), func(set object.Object) bool {
+		return deploymentRevision(set) < deploymentRevision(o) && strings.Contains(message, `"`+set.Name()+"-")
+	})
 }
 
 // deploymentRevision is the number the Deployment controller gave a ReplicaSet.

@@ -28,7 +28,7 @@ func newHealthyFacts() Facts {
 		Now:       now,
 		Servers:   ServerStatus{Server: "s0", Quorum: true, Voters: 3, ReachableVoters: 3, CallerClock: new(api.ClockOffset)},
 		Nodes:     []*corev1.Node{{ObjectMeta: metav1.ObjectMeta{Name: "n"}}},
-		Agents:    []api.NodeHealth{{Name: "n", Clock: new(api.ClockOffset), CertificateExpires: now.Add(122 * day), Disk: disk, VolumeDisk: disk}},
+		Agents:    []api.NodeHealth{{Name: "n", Clock: new(api.ClockOffset), CertificateExpires: now.Add(122 * day), Disk: disk, VolumeDisk: disk, Ports: []api.PublishedPort{}}},
 		Workloads: new(WorkloadFacts),
 		Volumes:   []*corev1.PersistentVolume{{ObjectMeta: metav1.ObjectMeta{Name: "v", Annotations: map[string]string{}}}},
 		Backup:    &api.BackupRecord{Objects: now.Add(-day), Volumes: now.Add(-day)},
@@ -217,6 +217,24 @@ func TestTunnelRules(t *testing.T) {
 
 			f.Agents[0].Tunnels = test.there
 			f.Agents[1].Tunnels = test.back
+			expectFindings(t, f, test.want)
+		})
+	}
+}
+
+func TestPortRules(t *testing.T) {
+	const unreachable = "PortUnreachable node n"
+	for name, test := range map[string]struct {
+		ports []api.PublishedPort
+		want  string
+	}{
+		"served":   {[]api.PublishedPort{{Scheme: "http", Requested: true}}, ""},
+		"in use":   {[]api.PublishedPort{{Scheme: "http", OpenError: "in use"}, {Scheme: "https", Requested: true}}, unreachable},
+		"firewall": {[]api.PublishedPort{{Scheme: "http", RequestError: "no answer"}, {Scheme: "https", RequestError: "no answer"}}, unreachable},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newHealthyFacts()
+			f.Agents[0].Ports = test.ports
 			expectFindings(t, f, test.want)
 		})
 	}

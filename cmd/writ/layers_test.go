@@ -54,7 +54,7 @@ var layers = []group{
 	{name: "render", folders: "render", mayImport: "lang stdlib model"},
 	{name: "document-rules", mayImport: "lang model render", isPure: true, folders: "cmd/writ/internal/dev/isolate " + listFolders("apply", `
 		converge diagram secret internal/cutoff internal/display internal/facts internal/holding internal/hook
-		internal/lower internal/need internal/promoperator internal/protect internal/risk internal/order internal/serving internal/webhook`)},
+		internal/lower internal/need internal/promoperator internal/protect internal/risk internal/order internal/serving internal/webhook internal/workload`)},
 	{name: "apply", folders: "apply", mayImport: "lang model client render document-rules"},
 	{name: "nodeagent", folders: "nodeagent", mayImport: "test-environment model client"},
 

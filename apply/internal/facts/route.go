@@ -84,10 +84,12 @@ func (s *Set) FindGateway(namespace, name string) Gateway {
 	return found
 }
 
-// HasTraefik reports whether the cluster is known to have Traefik, by its class or its kinds.
-func (s *Set) HasTraefik() bool {
+// MayHaveTraefik is false only if the cluster is known to have neither Traefik's class nor its kinds.
+func (s *Set) MayHaveTraefik() bool {
 	isTraefiks := func(class object.Object) bool {
 		return strings.HasPrefix(reference.Node{Value: class.Tree()}.Text("spec.controller"), "traefik.io/")
 	}
-	return slices.ContainsFunc(s.List(api.IngressClass, "").Value, isTraefiks) || s.Serves("traefik.io", "Middleware").Value
+
+	classes := s.List(api.IngressClass, "")
+	return !classes.IsKnown() || slices.ContainsFunc(classes.Value, isTraefiks) || s.Serves("traefik.io", "Middleware").Value
 }

@@ -2,12 +2,14 @@ package need
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/facts"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -68,7 +70,7 @@ func checkListenerTLS(in Input, o Object) (findings []Finding) {
 		if !gateway.IsKnown() {
 			findings = append(findings, reportUnknown(gateway.Unknown, "", "%s serves HTTPS", name)...)
 		} else if !gateway.Value.IsZero() && slices.ContainsFunc(listListeners(gateway.Value, parent), isPlain) {
-			findings = append(findings, reportUnmet("name a listener with the protocol HTTPS", "it asks for TLS, but %s serves plain HTTP", name)...)
+			findings = append(findings, reportUnmet("name a listener for HTTPS; it has "+describeListeners(gateway.Value), "it asks for TLS, but %s serves plain HTTP", name)...)
 		}
 	}
 	return findings
@@ -99,7 +101,16 @@ func checkGateway(in Input, o Object, parent reference.Node) []Finding {
 			return nil
 		}
 	}
-	return reportUnmet("compare the route with the name, hostname and allowedRoutes of its listeners", "no listener of Gateway %s admits it", name)
+	return reportUnmet("its listeners are "+describeListeners(found.Gateway.Value), "no listener of %s admits it", reference.FormatParent(o.Namespace(), parent))
+}
+
+func describeListeners(gateway object.Object) string {
+	var texts []string
+	for _, listener := range listListeners(gateway, reference.Node{}) {
+		texts = append(texts, fmt.Sprintf("%s (%s, hosts: %s, namespaces: %s)", listener.Text("name"), listener.Text("protocol"),
+			cmp.Or(listener.Text("hostname"), "*"), cmp.Or(listener.Text("allowedRoutes.namespaces.from"), "Same")))
+	}
+	return display.ListSome(texts)
 }
 
 // isNew reports whether the plan creates an object, which then has no status yet.

@@ -115,7 +115,7 @@ func checkIngressController(in Input, o Object) []Finding {
 		}
 		return reportUnmet(fix+"; if a controller needs no IngressClass, "+hintController(class.Value), "no controller will serve it: %s", describeMissingClass(class.Value))
 	case class.Value.Name == render.DefaultClass && len(class.Value.Controllers) > 1:
-		return reportUnmet("name one of the classes "+strings.Join(class.Value.Choices, ", "), "it has no class, so several controllers or none may serve it")
+		return reportUnmet("name one of the classes "+strings.Join(class.Value.Choices, ", "), "it has no class, and only a new Ingress gets the default, so several controllers or none may serve it")
 	}
 	return nil
 }

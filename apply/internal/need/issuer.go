@@ -2,6 +2,7 @@ package need
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -37,6 +38,34 @@ func checkIssuer(in Input, o Object) []Finding {
 		return reportUnmet("repair it", "%s: %s %s is not ready (%s)", problem, k.Kind, k.Name, ready.Text("message"))
 	}
 	return nil
+}
+
+// checkTLSSecrets requires the certificates of an Ingress that asks no issuer for them.
+func checkTLSSecrets(in Input, o Object) (findings []Finding) {
+	if _, isRequested := findIssuer(o); isRequested || !api.Ingress.Is(o.Object) {
+		return nil
+	}
+
+	for _, name := range (reference.Node{Value: o.Tree()}).Texts("spec.tls.secretName") {
+		if name == "" || in.makesSecret(o.Namespace(), name) {
+			continue
+		}
+
+		if secret := in.Facts.Get(api.Secret.Key(o.Namespace(), name)); !secret.IsKnown() {
+			findings = append(findings, reportUnknown(secret.Unknown, "", "its certificate exists")...)
+		} else if secret.Value.IsZero() {
+			findings = append(findings, reportUnmet("create it, or name an issuer", "it has no certificate until Secret %s exists", name)...)
+		}
+	}
+	return findings
+}
+
+// makesSecret reports whether an object of the release, such as a Certificate, leads to a Secret.
+func (in Input) makesSecret(namespace, name string) bool {
+	return slices.ContainsFunc(in.Objects, func(o Object) bool {
+		isMaker := o.Namespace() == namespace && reference.IsSecretMaker(o.Key())
+		return isMaker && slices.Contains(reference.ListMadeSecrets(o.Key(), reference.Node{Value: o.Tree()}), name)
+	})
 }
 
 // findIssuer returns the issuer of an Ingress, a Gateway or a Certificate.

@@ -44,6 +44,7 @@ var table = []need{
 	{name: "gateway", checkObject: checkGateways},
 	{name: "listener-tls", severity: Required, checkObject: checkListenerTLS},
 	{name: "issuer", onlyKubernetes: true, checkObject: checkIssuer},
+	{name: "tls-secret", onlyKubernetes: true, checkObject: checkTLSSecrets},
 	{name: "storage-class", onlyKubernetes: true, checkObject: checkStorageClasses},
 	{name: "priority-class", onlyKubernetes: true, checkObject: checkPriorityClass},
 	{name: PodSecurity, onlyKubernetes: true, checkObject: checkPodSecurity},

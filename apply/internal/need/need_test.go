@@ -58,9 +58,18 @@ type situation struct {
 	documents, cluster []string
 	version            string
 	stated             render.Facts
-	// failure is the error of every read.
-	failure        error
+	// failure is the error of the reads.
+	failure error
+	// only limits failure to one kind.
+	only           string
 	isWrit, exists bool
+}
+
+func (s situation) fail(kind string) error {
+	if s.only != "" && s.only != kind {
+		return nil
+	}
+	return s.failure
 }
 
 var errForbidden = apierrors.NewForbidden(schema.GroupResource{}, "", nil)
@@ -92,17 +101,17 @@ func (s situation) buildInput(t *testing.T, need string) Input {
 			t.Errorf("%s is read twice", id)
 		}
 		reads[id] = true
-		return slices.DeleteFunc(slices.Clone(cluster), func(o object.Object) bool { return s.failure != nil || !matches(o.Key()) })
+		return slices.DeleteFunc(slices.Clone(cluster), func(o object.Object) bool { return s.fail(o.Kind()) != nil || !matches(o.Key()) })
 	}
 
 	set := facts.New(&facts.Source{
 		IsWrit: s.isWrit || need == "features",
 		Get: func(k object.Key) (object.Object, error) {
 			found := read(k.String(), func(other object.Key) bool { return other == k })
-			return append(found, object.Object{})[0], s.failure
+			return append(found, object.Object{})[0], s.fail(k.Kind)
 		},
 		List: func(k api.Kind, o api.ListOptions) ([]object.Object, error) {
-			return read(fmt.Sprint(k.Kind, o), func(other object.Key) bool { return other.Kind == k.Kind }), s.failure
+			return read(fmt.Sprint(k.Kind, o), func(other object.Key) bool { return other.Kind == k.Kind }), s.fail(k.Kind)
 		},
 		FindKind: func(k object.Key) (api.Kind, bool, error) {
 			_, isBuiltIn := api.Lookup(k.Group, k.Kind)
@@ -184,6 +193,7 @@ func TestEveryNeed(t *testing.T) {
 			list(fmt.Sprintf(gateway, "protocol: HTTP")), "Gateway g/edge serves plain HTTP",
 		},
 		"issuer":         {list(formatIngress("main", "cert-manager.io/cluster-issuer: acme")), list(fmt.Sprintf(issuer, "True")), list(certificate), "ClusterIssuer acme does not exist"},
+		"tls-secret":     {list(strings.Replace(formatIngress("main", ""), "spec: {", "spec: {tls: [{secretName: admins}], ", 1)), list(admins), nil, "until Secret admins exists"},
 		"storage-class":  {list(fmt.Sprintf(claim, "")), list(fmt.Sprintf(storageClass, true)), list(fmt.Sprintf(storageClass, false)), "no default StorageClass; name one of the classes fast"},
 		"priority-class": {list(pods), list(`{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: high}}`), nil, "without the PriorityClass high"},
 		PodSecurity: {
@@ -198,6 +208,9 @@ func TestEveryNeed(t *testing.T) {
 		"version":    {problem: `rendered for Kubernetes 1.34, but the cluster runs 1.30; set kubeVersion: "1.30"`},
 		"prometheus": {list(monitor), list(fmt.Sprintf(prometheus, "")), list(fmt.Sprintf(prometheus, "matchLabels: {team: a}")), `add {team: "a"}`},
 	}
+
+	// Without the IngressClasses, another need would cover the passwords.
+	unreadable := map[string]string{"passwords": api.Secret.Kind}
 
 	for _, n := range table {
 		t.Run(n.name, func(t *testing.T) {
@@ -215,7 +228,7 @@ func TestEveryNeed(t *testing.T) {
 				t.Errorf("unmet: got %s, want %q", got, r.problem)
 			}
 
-			got = situation{documents: r.documents, cluster: r.met, failure: errForbidden}.describe(t, n.name)
+			got = situation{documents: r.documents, cluster: r.met, failure: errForbidden, only: unreadable[n.name]}.describe(t, n.name)
 			if !strings.HasPrefix(got, "unknown: ") || !strings.Contains(got, "may not") {
 				t.Errorf("unreadable: got %s", got)
 			}
@@ -261,6 +274,7 @@ func TestNeighbours(t *testing.T) {
 		{"deny list", "nginx-on-traefik", situation{documents: list(formatIngress("main", "nginx.ingress.kubernetes.io/denylist-source-range: 192.0.2.0/24")), cluster: both}, "unknown"},
 		{"empty allow list", "nginx-on-traefik", situation{documents: list(formatIngress("main", `nginx.ingress.kubernetes.io/allowlist-source-range: ""`)), cluster: both}, "unmet"},
 		{"miscased type", "nginx-on-traefik", situation{documents: list(formatIngress("main", strings.Replace(password, "basic", "Basic", 1)), admins), cluster: both}, "unmet"},
+		{"tenant with a typo", "nginx-on-traefik", situation{documents: list(formatIngress("main", password), strings.Replace(admins, "auth:", "users:", 1)), failure: errForbidden, stated: saysNginx}, "unmet"},
 		{"Secret of the release", "nginx-on-traefik", situation{documents: append(protected, admins), cluster: both}, "met"},
 
 		{"no Gateway", "gateway", situation{documents: routed, cluster: list(accepted)}, "unmet"},
@@ -275,6 +289,10 @@ func TestNeighbours(t *testing.T) {
 		{"broken issuer", "issuer", situation{documents: list(formatIngress("main", "cert-manager.io/cluster-issuer: acme")), cluster: list(fmt.Sprintf(issuer, "False"))}, "unmet"},
 
 		{"named class", "storage-class", situation{documents: list(fmt.Sprintf(claim, "storageClassName: slow")), cluster: list(fmt.Sprintf(storageClass, true))}, "unmet"},
+		{"claim of an earlier template", "storage-class", situation{
+			documents: list(`{apiVersion: apps/v1, kind: StatefulSet, metadata: {namespace: d, name: web}, spec: {volumeClaimTemplates: [{metadata: {name: data}}]}}`),
+			cluster:   list(fmt.Sprintf(storageClass, true), strings.Replace(fmt.Sprintf(claim, "storageClassName: slow"), "name: data", "name: data-web-0", 1)),
+		}, "unmet"},
 		{"prepared volume", "storage-class", situation{
 			documents: list(fmt.Sprintf(claim, "storageClassName: slow")), cluster: list(`{apiVersion: v1, kind: PersistentVolume, metadata: {name: v}, spec: {storageClassName: slow}}`),
 		}, "met"},

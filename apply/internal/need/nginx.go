@@ -17,7 +17,7 @@ import (
 // checkNginxOnTraefik requires that such an Ingress is protected by either of the two.
 func checkNginxOnTraefik(in Input, o Object) []Finding {
 	ingress, keys := readNginxIngress(in, o)
-	if ingress == nil || !in.Facts.HasTraefik() {
+	if ingress == nil || !in.Facts.MayHaveTraefik() {
 		return nil
 	}
 
@@ -36,14 +36,14 @@ func checkNginxOnTraefik(in Input, o Object) []Finding {
 	if len(skipped) == 0 {
 		return nil
 	}
-	return reportUnknown("Traefik may serve its class, and is not known to read that", "if ingress-nginx itself serves it, "+hintIgnore,
-		"its controller enforces %s", strings.Join(skipped, ", "))
+	fix := "use an allow list, a password or a Middleware of Traefik; if ingress-nginx itself serves the Ingress, " + hintIgnore
+	return reportUnknown("Traefik may serve its class, and may ignore that", fix, "its controller enforces %s", strings.Join(skipped, ", "))
 }
 
 // checkPasswords requires the Secret of an Ingress that only ingress-nginx may serve.
 func checkPasswords(in Input, o Object) []Finding {
 	ingress, keys := readNginxIngress(in, o)
-	if ingress == nil || in.Facts.HasTraefik() {
+	if ingress == nil || in.Facts.MayHaveTraefik() {
 		return nil
 	}
 	return checkPasswordSecret(in, ingress, keys, "so nobody can log in")

@@ -2,12 +2,14 @@ package need
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/writ-dev/writ/apply/internal/workload"
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -15,28 +17,56 @@ import (
 	"github.com/writ-dev/writ/cluster/volume"
 )
 
+// maxOrdinals bounds the replicas of a StatefulSet whose claims are read.
+const maxOrdinals = 10
+
 // checkStorageClasses requires a StorageClass, or a prepared volume, for each claim that is not bound yet.
 func checkStorageClasses(in Input, o Object) (findings []Finding) {
-	for _, claim := range listUnboundClaims(o) {
-		if claim.Spec.VolumeName == "" {
-			findings = append(findings, checkStorageClass(in, claim)...)
-		}
+	switch {
+	case api.PersistentVolumeClaim.Is(o.Object):
+		return checkClaim(in, o.Object)
+	case !api.StatefulSet.Is(o.Object):
+		return nil
+	}
+
+	set, err := api.Decode[appsv1.StatefulSet](o.Object)
+	if err != nil || set.Status.ReadyReplicas >= *cmp.Or(set.Spec.Replicas, new(int32(1))) {
+		return nil
+	}
+	for _, template := range set.Spec.VolumeClaimTemplates {
+		findings = append(findings, checkTemplate(in, set, template)...)
 	}
 	return slices.Compact(findings)
 }
 
-func listUnboundClaims(o Object) []corev1.PersistentVolumeClaim {
-	switch {
-	case api.PersistentVolumeClaim.Is(o.Object):
-		if claim, err := api.Decode[corev1.PersistentVolumeClaim](o.Object); err == nil {
-			return []corev1.PersistentVolumeClaim{*claim}
+// checkTemplate also checks the claims that an earlier template has left, because those keep their class.
+func checkTemplate(in Input, set *appsv1.StatefulSet, template corev1.PersistentVolumeClaim) []Finding {
+	if findings := checkStorageClass(in, template); len(findings) > 0 {
+		return findings
+	}
+
+	first, end := workload.FindOrdinals(set)
+	for ordinal := first; ordinal < min(end, first+maxOrdinals); ordinal++ {
+		name := workload.FormatClaimName(template.Name, set, ordinal)
+		claim := in.Facts.Get(api.PersistentVolumeClaim.Key(set.Namespace, name)).Value
+		if claim.IsZero() {
+			continue
 		}
-	case api.StatefulSet.Is(o.Object):
-		if set, err := api.Decode[appsv1.StatefulSet](o.Object); err == nil && set.Status.ReadyReplicas < *cmp.Or(set.Spec.Replicas, new(int32(1))) {
-			return set.Spec.VolumeClaimTemplates
+
+		if findings := checkClaim(in, claim); len(findings) > 0 && !findings[0].IsUnknown {
+			fix := fmt.Sprintf("that claim is unbound, so run 'kubectl -n %s delete pvc/%s pod/%s-%d' after the apply", set.Namespace, name, set.Name, ordinal)
+			return reportUnmet(fix, "claim %s keeps its earlier class, so %s", name, findings[0].Problem)
 		}
 	}
 	return nil
+}
+
+func checkClaim(in Input, o object.Object) []Finding {
+	claim, err := api.Decode[corev1.PersistentVolumeClaim](o)
+	if err != nil || claim.Spec.VolumeName != "" {
+		return nil
+	}
+	return checkStorageClass(in, *claim)
 }
 
 func checkStorageClass(in Input, claim corev1.PersistentVolumeClaim) []Finding {

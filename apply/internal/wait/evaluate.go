@@ -17,8 +17,8 @@ import (
 // evaluator turns what was read into statuses.
 type evaluator struct {
 	goal Goal
-	// secrets reads the passwords of Ingresses.
-	secrets api.Client
+	// reader reads what an Ingress depends on.
+	reader api.Client
 	// started has, by the local clock, when each run of a container began.
 	started map[containerRun]time.Time
 	// hiddenPods has the namespaces whose pods may not be listed.
@@ -27,7 +27,7 @@ type evaluator struct {
 }
 
 func newEvaluator(goal Goal, c api.Client) evaluator {
-	return evaluator{goal: goal, secrets: c, started: map[containerRun]time.Time{}, hiddenPods: map[string]bool{}}
+	return evaluator{goal: goal, reader: c, started: map[containerRun]time.Time{}, hiddenPods: map[string]bool{}}
 }
 
 // evaluateGone returns the status of an object that must be gone. o is zero if it is.

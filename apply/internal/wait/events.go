@@ -1,6 +1,7 @@
 package wait
 
 import (
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,11 +35,27 @@ func (w *Watcher) reportEvents() {
 		case stale && time.Since(w.began) < earlierEventDelay:
 			w.recheckAt(w.began.Add(earlierEventDelay))
 			held = append(held, o)
-		default:
+		case !w.repeatsRefusal(e):
 			w.progress(Progress{Key: k, Status: w.last[k], Event: o})
 		}
 	}
 	w.events = held
+}
+
+// podName matches the name in a refusal, which differs in each attempt to create a pod.
+var podName = regexp.MustCompile(`pods "[^"]*"`)
+
+// repeatsRefusal reports whether a controller has already failed to create a pod for the same reason.
+func (w *Watcher) repeatsRefusal(e *corev1.Event) bool {
+	if e.Reason != "FailedCreate" {
+		return false
+	}
+
+	cause := strings.TrimPrefix(e.Message, "(combined from similar events): ")
+	id := string(e.InvolvedObject.UID) + podName.ReplaceAllString(cause, "")
+	isRepeated := w.refusals[id]
+	w.refusals[id] = true
+	return isRepeated
 }
 
 // isStale reports whether e is from an earlier run and k's status does not confirm it.

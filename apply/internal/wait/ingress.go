@@ -12,7 +12,9 @@ import (
 
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/apply/internal/request"
+	"github.com/writ-dev/writ/cluster/affinity"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/protection"
 )
@@ -24,20 +26,30 @@ func (e *evaluator) evaluateIngress(ctx context.Context, o object.Object, ready 
 	if err != nil {
 		return ready, nil
 	}
-	if rules, _ := protection.Read(in); rules.BasicAuth == nil && !api.RequestsCertificates(in) {
+	rules, _ := protection.Read(in)
+	isPublished := len(in.Status.LoadBalancer.Ingress) > 0
+	if isPublished && rules.BasicAuth == nil && !api.RequestsCertificates(in) {
 		return ready, nil
 	}
 
-	// On Kubernetes, other controllers act on these annotations.
 	served, err := e.goal.ListKinds(ctx)
 	if err != nil {
 		return ready, err
 	}
-	if !slices.ContainsFunc(served, func(k api.Kind) bool { return k.GVK() == api.GrantKind.GVK() }) {
-		return e.evaluateTLSSecrets(ctx, in, ready), nil
+	if !hasKind(served, api.GrantKind.Group, api.GrantKind.Kind) {
+		return e.evaluateOnKubernetes(ctx, in, served, ready), nil
 	}
 
-	problem, err := protection.CheckPasswords(ctx, e.secrets, in)
+	if !isPublished && e.expectsNode(ctx, in) {
+		// A clock that is ahead must not prolong the wait.
+		if due := in.CreationTimestamp.Add(NodePatience); time.Now().Before(due) && time.Until(due) < 2*NodePatience {
+			e.recheckAt(due)
+			return converge.Status{State: converge.Moving, Reason: "NoAddress", Message: "waiting for a node to publish it"}, nil
+		}
+		return converge.Unverified("no node has published it; 'writ status' says why"), nil
+	}
+
+	problem, err := protection.CheckPasswords(ctx, e.reader, in)
 	switch {
 	case err != nil:
 		return converge.Unverified("its passwords could not be read: " + err.Error()), nil
@@ -51,21 +63,48 @@ func (e *evaluator) evaluateIngress(ctx context.Context, o object.Object, ready 
 	return ready, nil
 }
 
-// evaluateTLSSecrets reads the certificates that cert-manager has stored for an Ingress.
-func (e *evaluator) evaluateTLSSecrets(ctx context.Context, in *networkingv1.Ingress, ready converge.Status) converge.Status {
+func hasKind(served []api.Kind, group, kind string) bool {
+	return slices.ContainsFunc(served, func(k api.Kind) bool { return k.Group == group && k.Kind == kind })
+}
+
+// expectsNode reports whether an agent of Writ's cluster is known to be due to publish an Ingress.
+func (e *evaluator) expectsNode(ctx context.Context, in *networkingv1.Ingress) bool {
+	nodes, _ := controller.List[corev1.Node](ctx, e.reader, api.Node, "") // a tenant may not list them
+	hasAgent := func(n *corev1.Node) bool { return affinity.IsReady(n) && n.Status.NodeInfo.KubeletVersion != "" }
+	if !slices.ContainsFunc(nodes, hasAgent) {
+		return false
+	}
+
+	classes, err := controller.List[networkingv1.IngressClass](ctx, e.reader, api.IngressClass, "")
+	return err == nil && api.IsIngressServed(in, classes)
+}
+
+// evaluateOnKubernetes looks for the class of an Ingress, and for the certificates that
+// cert-manager has stored for it. Not every controller writes an address into the status.
+func (e *evaluator) evaluateOnKubernetes(ctx context.Context, in *networkingv1.Ingress, served []api.Kind, ready converge.Status) converge.Status {
+	if name := in.Spec.IngressClassName; name != nil && len(in.Status.LoadBalancer.Ingress) == 0 {
+		if class, err := request.Get(ctx, e.reader, api.IngressClass.Key("", *name)); err == nil && class.IsZero() {
+			return converge.Unverified("the cluster has no IngressClass " + *name)
+		}
+	}
+
 	for _, entry := range api.ListRequestedTLS(in) {
 		if entry.SecretName == "" || len(entry.Hosts) == 0 {
 			return converge.Unverified(api.ExplainUnissuable("", "").Cause)
 		}
 
-		stored, err := request.Get(ctx, e.secrets, api.Secret.Key(in.Namespace, entry.SecretName))
+		stored, err := request.Get(ctx, e.reader, api.Secret.Key(in.Namespace, entry.SecretName))
 		if err != nil {
 			return converge.Unverified("its certificate could not be read: " + err.Error())
 		}
 
+		cause := "'kubectl describe certificate " + entry.SecretName + "' shows its state"
+		if !hasKind(served, "cert-manager.io", "Certificate") {
+			cause = "the cluster has no cert-manager"
+		}
 		for _, host := range entry.Hosts {
 			if !holdsCertificate(stored, host) {
-				return converge.Unverified("the certificate for " + host + " is not issued yet; 'kubectl describe certificate " + entry.SecretName + "' shows its state")
+				return converge.Unverified("the certificate for " + host + " is not issued yet; " + cause)
 			}
 		}
 	}

@@ -28,6 +28,8 @@ type Watcher struct {
 	classes classCache
 	// events are those not reported yet.
 	events []object.Object
+	// refusals are the causes that repeatsRefusal has seen.
+	refusals map[string]bool
 	// failures has the error of each scope that is not followed at present.
 	failures map[*watchScope]error
 	// unlisted counts the scopes that have not been listed yet.
@@ -54,7 +56,7 @@ func Watch(ctx context.Context, c api.Client, goal Goal, progress func(Progress)
 		evaluator: newEvaluator(goal, c), client: c, feed: newFeed(ctx, c, scopes), stop: stop, progress: progress,
 		objects: slices.Concat(goal.Done, goal.Gone), unlisted: len(scopes), began: time.Now(),
 		seen: map[object.Key]object.Object{}, classes: classCache{}, failures: map[*watchScope]error{},
-		last: map[object.Key]converge.Status{}, ready: map[object.Key]bool{},
+		last: map[object.Key]converge.Status{}, ready: map[object.Key]bool{}, refusals: map[string]bool{},
 	}, nil
 }
 

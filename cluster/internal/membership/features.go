@@ -34,11 +34,14 @@ type featureRecord struct {
 
 var featureKey = object.Key{Group: signingKey.Group, Kind: "ServerFeatures", Name: "servers"}
 
-// ListServers returns the features of all servers. A server that does not answer counts
-// with its last report.
+// ListServers returns the features of all servers. It asks them only during an upgrade, and a
+// server that does not answer counts with its last report.
 func (m *Member) ListServers(ctx context.Context) []feature.Server {
 	members := m.o.Node.Members()
-	reports := m.collectFeatures(ctx)
+	reports := m.readFeatureRecord()
+	if m.isUpgrading() {
+		reports = m.collectFeatures(ctx)
+	}
 
 	servers := make([]feature.Server, len(members))
 	for i, member := range members {

@@ -2,6 +2,7 @@ package systemtest
 
 import (
 	"net"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -27,7 +28,12 @@ func TestPublishedPorts(t *testing.T) {
 
 	l.startServer("127.0.0.1")
 	l.start("n1", machine{}, "writ", "agent", "--kubeconfig=data/node.kubeconfig", "--name=n1")
-	l.run("kubectl create ingress site --rule site.example/*=site:80,tls=site-tls")
+	l.await(" Ready", "kubectl get nodes")
+	harness.WriteFile(t, filepath.Join(l.dir, "site.yaml"), `{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: site},
+  spec: {tls: [{hosts: [site.example]}], defaultBackend: {service: {name: db, port: {number: 5432}}}}}`)
+	if out := l.run("writ apply site.yaml --yes"); !strings.Contains(out, "no node has published it") {
+		t.Errorf("the apply must say that nothing serves the Ingress:\n%s", out)
+	}
 	l.run("kubectl create service loadbalancer db --tcp 5432:5432")
 
 	// The agent waits for its ports, and says so.

@@ -13,8 +13,9 @@ import (
 )
 
 // checkHostsAreFree fails if a route of another namespace has one of the copy's hosts. Kubernetes
-// would accept both, and Writ's cluster does for a user who may write both.
-func (c *Copy) checkHostsAreFree(ctx context.Context) error {
+// would accept both, and Writ's cluster does for a user who may write both. What it
+// cannot check is a warning for a new copy.
+func (c *Copy) checkHostsAreFree(ctx context.Context, isNew bool) error {
 	var hosts []string
 	for _, d := range c.Rendered.Documents {
 		hosts = append(hosts, isolate.ListHosts(d)...)
@@ -27,22 +28,28 @@ func (c *Copy) checkHostsAreFree(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
+	var unlisted []string
 	for _, kind := range served {
-		if isolate.HasKnownHosts(kind.Key("", "")) {
-			if err := c.checkRoutes(ctx, kind, hosts); err != nil {
-				return err
-			}
+		if !isolate.HasKnownHosts(kind.Key("", "")) {
+			continue
 		}
+
+		if err := c.checkRoutes(ctx, kind, hosts); apierrors.IsForbidden(err) {
+			unlisted = append(unlisted, kind.Resource)
+		} else if err != nil {
+			return err
+		}
+	}
+
+	if len(unlisted) > 0 && isNew {
+		c.warnOnce(fmt.Sprintf("you may not list %s in all namespaces, so it is unknown whether others have the copy's hosts", abbreviate(unlisted)))
 	}
 	return nil
 }
 
 func (c *Copy) checkRoutes(ctx context.Context, kind api.Kind, hosts []string) error {
 	routes, err := c.Cluster.Direct.List(ctx, kind, api.ListOptions{})
-	if apierrors.IsForbidden(err) {
-		c.warnOnce(fmt.Sprintf("you may not list %s in all namespaces, so it is unknown whether others have the copy's hosts", kind.Resource))
-		return nil
-	}
 	if err != nil {
 		return fmt.Errorf("list %s: %w", kind.Resource, err)
 	}

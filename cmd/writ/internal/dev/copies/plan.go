@@ -63,7 +63,7 @@ func (c *Copy) plan(ctx context.Context, o apply.Options, m *Mark) (*deploy.Chan
 			return nil, err
 		}
 	}
-	if err := c.checkHostsAreFree(ctx); err != nil {
+	if err := c.checkHostsAreFree(ctx, m == nil); err != nil {
 		return nil, err
 	}
 	b, err := c.prepareBundle(ctx, o, createsNamespace)
