@@ -73,7 +73,7 @@ func (p *planner) checkNeeds() error {
 		switch {
 		case p.refuses(f):
 			refusals = append(refusals, p.describeUnmetNeed(f))
-		case f.Severity == need.Protective || (f.Severity == need.Required && !f.IsUnknown):
+		case f.IsUrgent || f.Severity == need.Protective || (f.Severity == need.Required && !f.IsUnknown):
 			p.warnOnce(f.String())
 		default:
 			p.warnOfStanding(f.String())

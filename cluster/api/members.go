@@ -83,8 +83,9 @@ type MemberStatus struct {
 	Time time.Time `json:"time,omitzero"`
 	// Clock is the offset of that clock from the responding server's.
 	Clock *ClockOffset `json:"clock,omitempty"`
-	// Features has the names of the member's features, as in package cluster/feature.
-	Features []string `json:"features,omitempty"`
+	// Features has the names of the member's features, as in package cluster/feature, separated
+	// by commas. Read it with [SplitList].
+	Features string `json:"features,omitempty"`
 }
 
 // ServerToken is a token with which servers can join the cluster.

@@ -90,7 +90,7 @@ func TestCheck(t *testing.T) {
 	}{
 		"no members":        {Summarize(nil, nil), [3]string{}},
 		"old leader":        {new(api.FeatureSupport), [3]string{"leading server", "", "leading server"}},
-		"current server":    {withServer(api.MemberStatus{Features: ListNames()}), [3]string{}},
+		"current server":    {withServer(api.MemberStatus{Features: strings.Join(ListNames(), ",")}), [3]string{}},
 		"558b6727 server":   {withServer(api.MemberStatus{}), [3]string{"server s1", "", "server s1"}},
 		"9bdf54c server":    {withServer(api.MemberStatus{Version: "v0.0.0-20260101000000-9bdf54c00000"}), [3]string{"server s1", "server s1", "server s1"}},
 		"unknown server":    {Summarize([]Server{{Address: "s1", IsUnknown: true}}, nil), [3]string{"unreachable server s1", "unreachable", "unreachable"}},

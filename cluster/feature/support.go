@@ -24,8 +24,8 @@ type Server struct {
 // ReadServer returns the names of the features of a server that has answered. Only its
 // version tells release 9bdf54c from 558b6727, so a build without one counts as the latter.
 func ReadServer(status api.MemberStatus) []string {
-	if len(status.Features) > 0 {
-		return status.Features
+	if status.Features != "" {
+		return api.SplitList(status.Features)
 	}
 
 	isInVersion := func(commit string) bool { return strings.Contains(status.Version, commit) }

@@ -266,11 +266,11 @@ func TestAlertRules(t *testing.T) {
 
 func TestMembersThatLackFeatures(t *testing.T) {
 	f := newHealthyFacts()
-	f.Servers.Members[0].Features = feature.ListNames()
+	f.Servers.Members[0].Features = strings.Join(feature.ListNames(), ",")
 	expectFindings(t, f, "MixedVersions cluster, AgentOutdated node n")
 
 	for i := range f.Servers.Members {
-		f.Servers.Members[i].Features = feature.ListNames()
+		f.Servers.Members[i].Features = strings.Join(feature.ListNames(), ",")
 	}
 	f.Nodes[0].Status.DeclaredFeatures = feature.ListNames()
 	expectFindings(t, f, "")

@@ -55,7 +55,7 @@ func checkNodes(r *Report, f Facts) {
 func checkAgentRelease(r *Report, servers []api.MemberStatus, n *corev1.Node) {
 	var missing []string
 	for _, f := range feature.List() {
-		isOnServer := slices.ContainsFunc(servers, func(m api.MemberStatus) bool { return slices.Contains(m.Features, f.Name) })
+		isOnServer := slices.ContainsFunc(servers, func(m api.MemberStatus) bool { return slices.Contains(api.SplitList(m.Features), f.Name) })
 		if isOnServer && f.IsMissingOn(n) {
 			missing = append(missing, f.Name)
 		}

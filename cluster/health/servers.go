@@ -17,7 +17,7 @@ func checkServers(r *Report, f Facts) {
 
 	mostFeatures := 0
 	for _, m := range s.Members {
-		mostFeatures = max(mostFeatures, len(m.Features))
+		mostFeatures = max(mostFeatures, len(api.SplitList(m.Features)))
 	}
 
 	var versions []string
@@ -27,7 +27,7 @@ func checkServers(r *Report, f Facts) {
 			continue
 		}
 		version := m.Version
-		if m.Disk == nil || len(m.Features) < mostFeatures { // builds without a version number differ in this
+		if m.Disk == nil || len(api.SplitList(m.Features)) < mostFeatures { // builds without a version number differ in this
 			version += " (an older release)"
 		}
 		if !slices.Contains(versions, version) {

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -32,7 +33,7 @@ func (m *Member) servePeer(w http.ResponseWriter, r *http.Request) error {
 func (m *Member) describeSelf(digest bool) api.MemberStatus {
 	view := m.o.Store.View()
 	s := api.MemberStatus{Version: m.o.Version, Revision: view.Revision(), Disk: m.measureDisk(), Time: time.Now()}
-	s.Features = feature.ListNames()
+	s.Features = strings.Join(feature.ListNames(), ",")
 	s.Term, _ = m.o.Node.Position()
 	s.CertificateExpires, _ = m.o.Credentials.Expiry()
 	s.ExternalCertificateExpires = m.o.Credentials.ExternalExpiry()

@@ -60,6 +60,7 @@ func CheckKubernetes(ctx context.Context, c *client.Client, namespace, home stri
 	}
 	r.noteUnread(health.Workloads, "workloads", err)
 	r.noteUnread(health.Workloads, "routes of Gateways", r.checkGatewayRoutes(ctx, c))
+	r.noteUnread(health.Workloads, "classes of Ingresses", r.checkIngressClasses(ctx, c))
 	r.noteUnread(health.Releases, "releases", r.checkReleases(ctx, c))
 	r.checkSync(ctx, c)
 	r.checkObserver(ctx, c, home)
