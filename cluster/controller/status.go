@@ -15,18 +15,18 @@ func StatusOperation(o object.Object, status any) (op api.Operation, ok bool, er
 	if err != nil {
 		return op, false, err
 	}
-	v, err := object.Unmarshal(b)
+	v, canonical, err := normalizeStatus(b)
 	if err != nil {
 		return op, false, err
 	}
+
+	if stored := o.MemberJSON("status"); stored != nil {
+		if _, was, err := normalizeStatus(stored); err != nil || bytes.Equal(canonical, was) {
+			return op, false, err
+		}
+	}
+
 	tree := o.Tree()
-	was, err := object.Marshal(tree["status"])
-	if err != nil {
-		return op, false, err
-	}
-	if now, err := object.Marshal(v); err != nil || bytes.Equal(now, was) {
-		return op, false, err
-	}
 	tree["status"] = v
 	delete(tree["metadata"].(map[string]any), "resourceVersion")
 	next, err := object.FromTree(tree)
@@ -34,6 +34,19 @@ func StatusOperation(o object.Object, status any) (op api.Operation, ok bool, er
 		return op, false, err
 	}
 	return api.Operation{Action: api.ActionUpdateStatus, Object: next, UID: o.Meta().UID}, true, nil
+}
+
+// normalizeStatus returns a status as it is stored, both decoded and encoded. Go types
+// encode an unset time as null, and the registry drops null fields.
+func normalizeStatus(text []byte) (status any, canonical []byte, err error) {
+	status, err = object.Unmarshal(text)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	status = object.DropNulls(status)
+	canonical, err = object.Marshal(status)
+	return status, canonical, err
 }
 
 // CreateOperation returns the operation that creates a typed object of kind k.

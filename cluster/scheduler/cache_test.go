@@ -18,6 +18,9 @@ func TestRounds(t *testing.T) {
 		webTerm  = `{requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: host, labelSelector: {matchLabels: {app: web}}}]}`
 		needsWeb = `metadata: {labels: {app: b}}, spec: {affinity: {podAffinity: ` + webTerm + `}}`
 		shunsWeb = `metadata: {labels: {app: b}}, spec: {affinity: {podAntiAffinity: ` + webTerm + `}}`
+		// shunsTeam keeps away the pods of namespaces with the label team=a.
+		shunsTeam = `spec: {affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
+			{topologyKey: host, labelSelector: {}, namespaceSelector: {matchLabels: {team: a}}}]}}}`
 	)
 	node := ct.Create("Node/n", oneCPU)
 	waits, runs := ct.Want("Pod/b", "{.spec.nodeName}", ""), ct.Want("Pod/b", "{.spec.nodeName}", "n")
@@ -38,6 +41,13 @@ func TestRounds(t *testing.T) {
 		"a pod names the node":  {node, ct.Create("Pod/a", large, `spec: {nodeName: "n"}`), ct.Create("Pod/b", large), waits},
 		"a required pod comes":  {node, ct.Create("Pod/b", ct.Pod, needsWeb), waits, ct.Create("Pod/a", ct.Pod), runs},
 		"a pod is relabelled":   {node, ct.Create("Pod/a", ct.Pod), ct.Create("Pod/b", ct.Pod, shunsWeb), waits, ct.Patch("Pod/a", `metadata: {labels: {app: a}}`), runs},
+		"a retry with the same outcome writes nothing": {
+			tainted, ct.Patch("Node/n", `metadata: {labels: {host: b}}`), waits, ct.Want("Event", "{.reason} {.count}", "FailedScheduling 1"),
+		},
+		"a namespace is relabelled": {
+			node, ct.Patch("Namespace/default", `metadata: {labels: {team: a}}`), ct.Create("Pod/a", ct.Pod, shunsTeam), ct.Create("Pod/b", ct.Pod), waits,
+			ct.Patch("Namespace/default", `metadata: {labels: {team: b}}`), runs,
+		},
 		"another scheduler": {
 			node, ct.Create("Pod/a", large, `spec: {schedulerName: other}`), ct.Want("Pod/a", "{.spec.nodeName}{.status.conditions}", ""),
 			bindA, ct.Create("Pod/b", large), waits,

@@ -87,10 +87,13 @@ func (r *reconciler) evictTainted(ctx context.Context, o object.Object, p *corev
 		return err
 	}
 	var ops []api.Operation
-	if mark.ResourceVersion = o.Meta().ResourceVersion; changed {
+	if changed {
 		ops = append(ops, mark)
 	}
-	_, err = r.Client.Transact(ctx, api.Transaction{Operations: append(ops, controller.DeleteOperation(o))})
+	ops = append(ops, controller.DeleteOperation(o))
+
+	ops[0].ResourceVersion = o.Meta().ResourceVersion // the pod may have gained a toleration
+	_, err = r.Client.Transact(ctx, api.Transaction{Operations: ops})
 	return err
 }
 
