@@ -20,7 +20,7 @@ import (
 type cache struct {
 	mu    sync.Mutex // guards stale
 	stale map[object.Key]bool
-	// retryAll says that a node, a namespace or storage has changed.
+	// retryAll says that a node, the labels of a namespace or storage have changed.
 	retryAll atomic.Bool
 	// loaded is false when stale may be incomplete.
 	loaded atomic.Bool

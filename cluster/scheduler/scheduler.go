@@ -86,7 +86,16 @@ func New(env controller.Env) (*controller.Controller, error) {
 				}
 				return retry(ctx, c)
 			}},
-			{Kind: api.Namespace, Map: retry},
+			// A namespace matters only through the labels by which its pods are selected.
+			{Kind: api.Namespace, Map: func(ctx context.Context, c controller.Change) []object.Key {
+				if c.Old.IsZero() || c.New.IsZero() || maps.Equal(c.Old.Meta().Labels, c.New.Meta().Labels) {
+					return nil
+				}
+				return retry(ctx, c)
+			}, Listed: func() []object.Key {
+				r.cache.retryAll.Store(true) // a list may hide a change of labels
+				return []object.Key{round}
+			}},
 			{Kind: api.PersistentVolumeClaim, Map: retry},
 			{Kind: api.PersistentVolume, Map: retry},
 			{Kind: api.StorageClass, Map: retry},
