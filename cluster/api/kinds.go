@@ -192,7 +192,7 @@ func Decode[T any](o object.Object) (*T, error) {
 		return v, nil
 	}
 	v := new(T)
-	if err := object.Decode(o.JSON(), v); err != nil {
+	if err := o.Decode(v); err != nil {
 		return nil, fmt.Errorf("decode %s: %w", o.Key(), err)
 	}
 	o.SetDecoded(v)

@@ -27,7 +27,12 @@ func Unmarshal(b []byte) (any, error) {
 // duplicate keys. unique may be false even if it has none. For a duplicate key, the
 // last value wins.
 func UnmarshalUnique(b []byte) (v any, unique bool, err error) {
-	d := decoder{text: string(b)}
+	return unmarshalText(b, string(b))
+}
+
+// unmarshalText decodes b. The strings of the result point into text, which equals b.
+func unmarshalText(b []byte, text string) (v any, unique bool, err error) {
+	d := decoder{text: text}
 	if v, ok := d.value(0); ok && d.ended() {
 		return v, !d.repeated, nil
 	}
@@ -222,8 +227,9 @@ func (d *decoder) string() (string, bool) {
 			s := d.text[begin:i]
 			d.at = i + 1
 			if escaped {
-				err := json.Unmarshal([]byte(d.text[begin-1:i+1]), &s)
-				return s, err == nil
+				var unescaped string // not s, which would move to the heap for every string
+				err := json.Unmarshal([]byte(d.text[begin-1:i+1]), &unescaped)
+				return unescaped, err == nil
 			}
 			return s, ascii || utf8.ValidString(s)
 		case c == '\\':

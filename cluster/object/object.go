@@ -21,6 +21,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"unsafe"
 )
 
 // Key identifies an object. The API version is not part of an object's identity.
@@ -117,6 +118,10 @@ type doc struct {
 	// spare is a tree of the document that nobody else has.
 	spare atomic.Pointer[map[string]any]
 }
+
+// viewText returns the document as a string without copying it. That is safe because a
+// document is never modified.
+func (d *doc) viewText() string { return unsafe.String(unsafe.SliceData(d.json), len(d.json)) }
 
 func newDoc(json []byte, h parsed) *doc {
 	if h.meta == nil {
@@ -375,7 +380,7 @@ func (o Object) Tree() map[string]any {
 	if tree := o.d.spare.Swap(nil); tree != nil {
 		return *tree
 	}
-	v, err := Unmarshal(o.d.json)
+	v, _, err := unmarshalText(o.d.json, o.d.viewText())
 	if err != nil {
 		panic("object: document was valid when parsed: " + err.Error())
 	}

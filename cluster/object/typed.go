@@ -12,14 +12,39 @@ import (
 
 // Decode is a faster equivalent of [json.Unmarshal]. v must be a non-nil pointer to a
 // zero value. For Kubernetes types, it takes about a third of the time.
-func Decode(b []byte, v any) error {
+func Decode(b []byte, v any) error { return decodeText(b, string(b), v) }
+
+// Decode is like the function [Decode] for o's document. The strings in v share the
+// document's memory, so keeping both costs no second copy.
+func (o Object) Decode(v any) error { return decodeText(o.d.json, o.d.viewText(), v) }
+
+// decodeText decodes b. The strings in v point into text, which equals b.
+func decodeText(b []byte, text string, v any) error {
 	target := reflect.ValueOf(v).Elem()
-	d := decoder{text: string(b)}
+	d := typedDecoder{decoder{text: text}, b}
 	if d.into(typeOf(target.Type()), target, 0) && d.ended() {
 		return nil
 	}
 	target.SetZero()
 	return json.Unmarshal(b, v)
+}
+
+// typedDecoder decodes into Go types.
+type typedDecoder struct {
+	decoder
+	// data holds the bytes of the text.
+	data []byte
+}
+
+// skip validates and takes the next value. It allocates only for unusual JSON.
+func (d *typedDecoder) skip(depth int) bool {
+	if end, ok := skim(d.data, d.at, depth); ok {
+		d.at = end
+		return true
+	}
+
+	_, ok := d.value(depth)
+	return ok
 }
 
 // goType says how a Go type is decoded.
@@ -140,7 +165,7 @@ func (g *goType) addFields(t reflect.Type, index []int, open map[reflect.Type]*g
 
 // into decodes the next value into v, which is zero; not ok when anything is
 // unusual or wrong.
-func (d *decoder) into(g *goType, v reflect.Value, depth int) bool {
+func (d *typedDecoder) into(g *goType, v reflect.Value, depth int) bool {
 	c := d.space()
 	if depth > quickDepth || c == 'n' {
 		return false // what null does depends on the type
@@ -148,7 +173,7 @@ func (d *decoder) into(g *goType, v reflect.Value, depth int) bool {
 	switch g.form {
 	case custom:
 		begin := d.at
-		if _, ok := d.value(depth); !ok {
+		if !d.skip(depth) {
 			return false
 		}
 		return v.Addr().Interface().(json.Unmarshaler).UnmarshalJSON([]byte(d.text[begin:d.at])) == nil
@@ -220,7 +245,7 @@ func (d *decoder) more(end byte) (more, ok bool) {
 	return c == ',', true
 }
 
-func (d *decoder) slice(g *goType, v reflect.Value, depth int) bool {
+func (d *typedDecoder) slice(g *goType, v reflect.Value, depth int) bool {
 	d.at++
 	v.Set(reflect.MakeSlice(v.Type(), 0, 0))
 	if d.space() == ']' {
@@ -254,7 +279,7 @@ func (d *decoder) member() (string, bool) {
 	return name, true
 }
 
-func (d *decoder) mapping(g *goType, v reflect.Value, depth int) bool {
+func (d *typedDecoder) mapping(g *goType, v reflect.Value, depth int) bool {
 	d.at++
 	t := v.Type()
 	v.Set(reflect.MakeMap(t))
@@ -275,7 +300,7 @@ func (d *decoder) mapping(g *goType, v reflect.Value, depth int) bool {
 	}
 }
 
-func (d *decoder) record(g *goType, v reflect.Value, depth int) bool {
+func (d *typedDecoder) record(g *goType, v reflect.Value, depth int) bool {
 	d.at++
 	if d.space() == '}' {
 		d.at++
@@ -291,7 +316,7 @@ func (d *decoder) record(g *goType, v reflect.Value, depth int) bool {
 			if !field.IsZero() || !d.into(f.goType, field, depth+1) {
 				return false // what is there twice is merged in strange ways
 			}
-		} else if _, ok := d.value(depth + 1); !ok || g.folded[strings.ToLower(name)] {
+		} else if !d.skip(depth+1) || g.folded[strings.ToLower(name)] {
 			return false
 		}
 		if more, ok := d.more('}'); !more {

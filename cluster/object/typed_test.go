@@ -52,6 +52,28 @@ type plain struct {
 	Nested []plain               `json:"nested"`
 }
 
+// TestDecodeSharesDocument checks that a decoded object holds no copy of its document, and
+// that the fields which the type lacks cost nothing.
+func TestDecodeSharesDocument(t *testing.T) {
+	o, err := object.Parse([]byte(`{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": {"a": "b", "c": "d"}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var head struct {
+		Kind string `json:"kind"`
+	}
+	allocations := testing.AllocsPerRun(10, func() {
+		head.Kind = ""
+		err = o.Decode(&head)
+	})
+
+	// Only the name apiVersion is copied, to compare it in lower case.
+	if err != nil || head.Kind != "ConfigMap" || allocations > 1 {
+		t.Errorf("got %+v and error %v in %v allocations, want a ConfigMap in at most 1", head, err, allocations)
+	}
+}
+
 // FuzzDecode: what is decoded is what encoding/json makes of it.
 func FuzzDecode(f *testing.F) {
 	for _, seed := range []string{
