@@ -118,6 +118,8 @@ func expandSummary(summary string, labels map[string]string, value float64) (str
 		switch label, isLabel := strings.CutPrefix(action, "$labels."); {
 		case !closed:
 			return "", errors.New("{{ is not closed")
+		case action == "$value": // as a template prints it, without building one for each alert
+			fmt.Fprint(&out, value)
 		case valueFormat().MatchString(action):
 			text, err := template.NewTemplateExpander(context.Background(), "{{ $value := . }}{{ "+action+" }}", "summary", value, 0, nil, nil, nil).Expand()
 			if out.WriteString(text); err != nil {
