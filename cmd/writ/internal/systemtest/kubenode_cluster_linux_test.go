@@ -109,7 +109,7 @@ func (n *kubeNode) startDNS() {
 }
 
 // traefikAddress is the cluster IP in traefik.yaml.
-const traefikAddress = "10.96.0.80"
+const traefikAddress = "10.96.0.11"
 
 // startTraefik installs the Gateway API, and starts Traefik as the default Ingress controller.
 func (n *kubeNode) startTraefik(parts string) {

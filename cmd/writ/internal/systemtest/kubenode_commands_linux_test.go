@@ -63,7 +63,7 @@ var kubernetesCommands = []commandCase{
 	{"logs release/commands -n commands", true, `name a pod, a workload or a Service`},
 	{"exec web -n commands -- echo inside", false, `inside`},
 	{"recommend", true, `Prometheus`},
-	{"schema --from-cluster", true, `the cluster has no CRDs`},
+	{"schema --from-cluster", false, "saved +the CRDs of"},
 	{"run absent -n commands", true, `(?i)workflow.*absent`},
 	{"rollback commands -n commands --yes", true, `pass --target kube`},
 	{"delete commands -n commands --yes", true, `pass --target kube`},

@@ -46,7 +46,7 @@ apiVersion: v1
 kind: Service
 metadata: {name: traefik, namespace: traefik}
 spec:
-  clusterIP: 10.96.0.80
+  clusterIP: 10.96.0.11
   selector: {app.kubernetes.io/name: traefik}
   ports: [{name: web, port: 80, targetPort: 8000}]
 ---
