@@ -29,10 +29,11 @@ quick:
     text: UDP port 8473
     cause: ['$n2 nft "table ip fault { chain in { type filter hook input priority 0; udp dport 8473 drop; }; }"']
     repair: [$n2 nft delete table ip fault]
+  # A dropped packet would slow the rounds so much that IngressErrors had too few samples.
   - code: PortUnreachable
     subject: node n2
-    text: no answer
-    cause: ['$n2 nft "table ip port { chain in { type filter hook input priority 0; tcp dport 80 drop; }; }"']
+    text: connection refused
+    cause: ['$n2 nft "table ip port { chain in { type filter hook input priority 0; tcp dport 80 reject; }; }"']
     repair: [$n2 nft delete table ip port]
   - code: RuntimeDown
     subject: node n1
