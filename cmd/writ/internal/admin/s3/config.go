@@ -5,10 +5,8 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net/url"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -31,14 +29,20 @@ type Config struct {
 	stallTimeout time.Duration
 }
 
-// LoadConfig reads the AWS_* variables and the shared credentials file. It never asks a
-// metadata service.
+// LoadConfig reads the AWS_* variables. If they have no keys, it takes the keys and every
+// setting that they lack from a profile of the AWS CLI. It never asks a metadata service.
 func LoadConfig(getenv func(string) string) (c Config, err error) {
 	c.stallTimeout = 20 * time.Second
 
-	c.region = cmp.Or(getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION"), "us-east-1")
+	p, err := loadProfile(getenv)
+	if err != nil {
+		return c, err
+	}
+
+	region := p.choose(getenv, "region", "AWS_REGION", "AWS_DEFAULT_REGION")
+	c.region = cmp.Or(region.value, "us-east-1")
 	if !regexp.MustCompile(`^[\w-]+$`).MatchString(c.region) {
-		return c, fmt.Errorf("AWS_REGION %q is not a region; use a name such as eu-west-1", c.region)
+		return c, fmt.Errorf("%s %q is not a region; use a name such as eu-west-1", region.origin, c.region)
 	}
 
 	c.attempts, err = strconv.Atoi(cmp.Or(getenv("AWS_MAX_ATTEMPTS"), "5"))
@@ -46,48 +50,64 @@ func LoadConfig(getenv func(string) string) (c Config, err error) {
 		return c, errors.New("AWS_MAX_ATTEMPTS must be a number, at least 1")
 	}
 
-	if c.endpoint, err = parseEndpoint(cmp.Or(getenv("AWS_ENDPOINT_URL_S3"), getenv("AWS_ENDPOINT_URL"))); err != nil {
+	if c.endpoint, err = loadEndpoint(getenv, p); err != nil {
 		return c, err
 	}
-	if c.roots, err = loadRoots(getenv("AWS_CA_BUNDLE")); err != nil {
+	if c.roots, err = loadRoots(p.choose(getenv, "ca_bundle", "AWS_CA_BUNDLE")); err != nil {
 		return c, err
 	}
-	c.credentials, err = loadCredentials(getenv)
+	c.credentials, err = loadCredentials(getenv, p)
 	return c, err
 }
 
-// parseEndpoint does not quote its input, which may have a password.
-func parseEndpoint(text string) (*url.URL, error) {
-	if text == "" {
-		return nil, nil
+// ReadEndpointHost returns the host[:port] that a client would connect to, or "" for Amazon
+// or if the configuration is invalid. It needs no credentials.
+func ReadEndpointHost(getenv func(string) string) string {
+	p, _ := loadProfile(getenv) // A variable can still name the endpoint.
+	endpoint, err := loadEndpoint(getenv, p)
+	if err != nil || endpoint == nil {
+		return ""
+	}
+	return endpoint.Host
+}
+
+// loadEndpoint returns nil for Amazon. It does not quote a URL, which may have a password.
+func loadEndpoint(getenv func(string) string, p profile) (*url.URL, error) {
+	endpoint, err := p.chooseEndpoint(getenv)
+	if err != nil || endpoint.value == "" {
+		return nil, err
 	}
 
-	u, err := url.Parse(text)
+	u, err := url.Parse(endpoint.value)
 	isHTTP := err == nil && (u.Scheme == "https" || u.Scheme == "http") && u.Host != ""
 	if !isHTTP || u.User != nil || u.RawQuery != "" {
-		return nil, errors.New("AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL must have the form https://HOST[:PORT], without credentials")
+		return nil, fmt.Errorf("%s must have the form https://HOST[:PORT], without credentials", endpoint.origin)
 	}
 	return u, nil
 }
 
-func loadRoots(path string) (*x509.CertPool, error) {
-	if path == "" {
+func loadRoots(path setting) (*x509.CertPool, error) {
+	if path.value == "" {
 		return nil, nil
 	}
 
-	text, err := os.ReadFile(path)
+	text, err := os.ReadFile(path.value)
 	if err != nil {
-		return nil, fmt.Errorf("read AWS_CA_BUNDLE: %w", err)
+		return nil, fmt.Errorf("read %s: %w", path.origin, err)
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("%s has no certificate; set AWS_CA_BUNDLE to a PEM file", path)
+		return nil, fmt.Errorf("%s has no certificate; set %s to a PEM file", path.value, path.origin)
 	}
 	return roots, nil
 }
 
-func loadCredentials(getenv func(string) string) (credentials.Credentials, error) {
-	found := selectCredentials(getenv)
+func loadCredentials(getenv func(string) string, p profile) (credentials.Credentials, error) {
+	found := credentials.Credentials{
+		AccessKeyID:     getenv("AWS_ACCESS_KEY_ID"),
+		SecretAccessKey: getenv("AWS_SECRET_ACCESS_KEY"),
+		SessionToken:    getenv("AWS_SESSION_TOKEN"),
+	}
 	hasID, hasSecret := found.AccessKeyID != "", found.SecretAccessKey != ""
 	if hasID != hasSecret {
 		return found, errors.New("set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or neither")
@@ -95,55 +115,7 @@ func loadCredentials(getenv func(string) string) (credentials.Credentials, error
 	if hasID {
 		return found, nil
 	}
-
-	const remedy = "no S3 credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
-	path := getenv("AWS_SHARED_CREDENTIALS_FILE")
-	if path == "" {
-		home := cmp.Or(getenv("HOME"), getenv("USERPROFILE"))
-		if home == "" {
-			return found, errors.New(remedy + ", or AWS_SHARED_CREDENTIALS_FILE")
-		}
-		path = filepath.Join(home, ".aws", "credentials")
-	}
-	text, err := os.ReadFile(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return found, fmt.Errorf("read the S3 credentials: %w", err)
-	}
-
-	profile := cmp.Or(getenv("AWS_PROFILE"), "default")
-	settings := parseProfile(string(text), profile)
-	found = selectCredentials(func(name string) string { return settings[name] })
-	if found.AccessKeyID == "" || found.SecretAccessKey == "" {
-		return found, fmt.Errorf("%s, or add both to the profile [%s] of %s", remedy, profile, path)
-	}
-	return found, nil
-}
-
-func selectCredentials(lookUp func(string) string) credentials.Credentials {
-	return credentials.Credentials{
-		AccessKeyID:     lookUp("AWS_ACCESS_KEY_ID"),
-		SecretAccessKey: lookUp("AWS_SECRET_ACCESS_KEY"),
-		SessionToken:    lookUp("AWS_SESSION_TOKEN"),
-	}
-}
-
-// parseProfile returns one section of an INI file, with its names in upper case.
-func parseProfile(text, profile string) map[string]string {
-	settings := map[string]string{}
-	isSelected := false
-	for line := range strings.Lines(text) {
-		if header, ok := strings.CutPrefix(strings.TrimSpace(line), "["); ok {
-			name, _, _ := strings.Cut(header, "]")
-			isSelected = strings.TrimSpace(name) == profile
-			continue
-		}
-
-		name, value, _ := strings.Cut(line, "=")
-		if words := strings.Fields(value); isSelected && len(words) > 0 {
-			settings[strings.ToUpper(strings.TrimSpace(name))] = words[0]
-		}
-	}
-	return settings
+	return p.findCredentials()
 }
 
 // locateBucket returns the URL of a bucket, without a final slash.
