@@ -27,6 +27,6 @@ func ListReplaceable() []string {
 		names = append(names, r.Name)
 	}
 
-	checks := []string{"ImagePull", "ContainerError", "PodPending", "RolloutStuck", "CanaryHeld", "JobBlocked", "JobFailed", "DependencyNotReady", "IngressErrors"}
+	checks := []string{"ImagePull", "ContainerError", "PodPending", "RolloutStuck", "CanaryHeld", "JobBlocked", "JobFailed", "ScheduleOverdue", "DependencyNotReady", "IngressErrors"}
 	return slices.Concat(names, checks)
 }

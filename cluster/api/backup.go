@@ -53,9 +53,10 @@ type BackupRecord struct {
 	Objects time.Time `json:"objects,omitzero"`
 	// Volumes is the time of the latest backup that includes all volumes.
 	Volumes time.Time `json:"volumes,omitzero"`
-	// Failure is why the latest attempt failed or was incomplete.
+	// Failure is why the latest manual backup, or the latest attempt of a schedule, failed
+	// or was incomplete.
 	Failure string `json:"failure,omitempty"`
-	// Next is when the next scheduled backup is due, if the latest was scheduled.
+	// Next is when the next scheduled backup is due, of all schedules.
 	Next time.Time `json:"next,omitzero"`
 }
 

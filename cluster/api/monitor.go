@@ -66,8 +66,8 @@ type AlertRule struct {
 	// Disabled turns the alert off, including a default alert of the same name. The
 	// default is false.
 	// Of the health checks, ImagePull, ContainerError, PodPending, RolloutStuck,
-	// CanaryHeld, JobBlocked, JobFailed, DependencyNotReady and IngressErrors can be
-	// disabled or replaced; 'writ status' still lists their problems.
+	// CanaryHeld, JobBlocked, JobFailed, ScheduleOverdue, DependencyNotReady and
+	// IngressErrors can be disabled or replaced; 'writ status' still lists their problems.
 	Disabled bool `json:"disabled,omitempty"`
 }
 

@@ -2,16 +2,15 @@ package health
 
 import (
 	"fmt"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/backuprecord"
 )
 
 const (
 	// maxBackupAge allows for a weekly schedule.
 	maxBackupAge = 8 * day
-	// backupGrace is how long a scheduled backup may take.
-	backupGrace  = 2 * time.Hour
 	backupRemedy = "run 'writ backup DIR --volumes --key-file FILE', with --schedule @daily to repeat it"
 )
 
@@ -20,20 +19,16 @@ func checkBackups(r *Report, f Facts) {
 	if b == nil {
 		return
 	}
+	checkBackupSchedules(r, f)
+
 	add := func(code, cause, remedy string) { r.report(code, subject{text: "backup"}, cause, remedy) }
-	if b.Failure != "" {
-		add("BackupFailed", "the last attempt failed: "+b.Failure, "fix that, and run 'writ backup' again")
-	}
-	if late := f.Now.Sub(b.Next); !b.Next.IsZero() && late > backupGrace {
-		add("BackupOverdue", "the scheduled one was due "+formatDuration(late)+" ago", "read the log of 'writ backup --schedule', and start it again")
-	}
 	switch age := f.Now.Sub(b.Objects); {
 	case b.Objects.IsZero():
 		add("NoBackup", "none is recorded", backupRemedy)
 		return
 	case age > maxBackupAge:
 		add("BackupOld", "the last one is "+formatDuration(age)+" old", backupRemedy)
-	case age < -backupGrace:
+	case age < -scheduleGrace:
 		r.AddUnchecked(Backups, "age of the last backup", "its time is in the future; check the clocks, and run 'writ backup' again")
 	}
 	bound := 0
@@ -48,5 +43,36 @@ func checkBackups(r *Report, f Facts) {
 			last = "the last backup with volumes is " + formatDuration(age) + " old"
 		}
 		add("VolumesNotBackedUp", fmt.Sprintf("the cluster has %s, and %s", FormatCount(bound, "bound volume"), last), backupRemedy)
+	}
+}
+
+// checkBackupSchedules reports each schedule, and the failure of a manual backup.
+func checkBackupSchedules(r *Report, f Facts) {
+	const restart = "read the log of 'writ backup --schedule', and start it again"
+	report := func(about string, state periodic, repair, retire string) {
+		failed, overdue := state.assess(f.Now)
+		if failed != "" {
+			r.report("BackupFailed", subject{text: about}, "the last attempt failed: "+failed, repair+retire)
+		}
+		if overdue != "" {
+			r.report("BackupOverdue", subject{text: about}, overdue, restart+retire)
+		}
+	}
+	suggestRetiring := func(id string) string {
+		return "; if the schedule has ended for good, run 'writ backup --retire " + id + "'"
+	}
+
+	for _, s := range f.BackupSchedules {
+		state := periodic{lastSuccess: s.LastSuccess, due: s.Due, failure: s.Failure}
+		report(backuprecord.Describe(s), state, "correct the cause, then restart 'writ backup --schedule' or wait for its next attempt", suggestRetiring(backuprecord.ID(s)))
+	}
+
+	records := backuprecord.Records{Summary: *f.Backup, Schedules: f.BackupSchedules}
+	switch {
+	case records.HasUnnamedSchedule():
+		state := periodic{lastSuccess: f.Backup.Objects, due: f.Backup.Next, failure: f.Backup.Failure}
+		report("backup", state, "correct the cause, and restart 'writ backup --schedule'", suggestRetiring(backuprecord.UnnamedID))
+	case records.HasUnnamedFailure():
+		report("backup", periodic{failure: f.Backup.Failure}, "correct the cause, and run 'writ backup' again", "")
 	}
 }

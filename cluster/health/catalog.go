@@ -100,6 +100,7 @@ var checks = []Check{
 	{Workloads, "JobBlocked", alerting.Warning, afterReboot},
 	{Workloads, "JobFailed", alerting.Warning, atOnce},
 	{Workloads, "WorkflowFailed", alerting.Warning, atOnce},
+	{Workloads, scheduleOverdue, alerting.Warning, afterReboot},
 	{Workloads, "HeldAfterRestore", alerting.Warning, atOnce},
 
 	{Volumes, "VolumeMoving", alerting.Warning, afterMaintenance},

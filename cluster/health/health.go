@@ -44,6 +44,7 @@ type Facts struct {
 	Volumes         []*corev1.PersistentVolume
 	Claims          []*corev1.PersistentVolumeClaim
 	Backup          *api.BackupRecord
+	BackupSchedules []api.BackupSchedule
 	Alerts          []api.Alert
 	Unread          []Unchecked
 }
@@ -75,6 +76,8 @@ type Report struct {
 	Nodes   []Node            `json:"nodes,omitzero"`
 	Volumes []Volume          `json:"volumes,omitzero"`
 	Backup  *api.BackupRecord `json:"backup,omitempty"`
+	// BackupSchedules has the record of each scheduled backup.
+	BackupSchedules []api.BackupSchedule `json:"backupSchedules,omitempty"`
 	// OtherAlerts counts the firing alerts that do not affect the verdict.
 	OtherAlerts int `json:"otherAlerts"`
 	// CheckedAt is the time to which ages refer.
@@ -95,7 +98,7 @@ func CheckObjects(f Facts) Report {
 }
 
 func runChecks(f Facts, steps ...func(*Report, Facts)) Report {
-	r := Report{ServerStatus: f.Servers, Backup: f.Backup, CheckedAt: f.Now, unknown: unknownSet{}}
+	r := Report{ServerStatus: f.Servers, Backup: f.Backup, BackupSchedules: f.BackupSchedules, CheckedAt: f.Now, unknown: unknownSet{}}
 	for _, step := range steps {
 		step(&r, f)
 	}

@@ -150,10 +150,18 @@ func TestRules(t *testing.T) {
 			f.Servers.Leader, server.Clock, f.Servers.Members[2].Clock, f.Servers.CallerClock = "s1", clock(60, 61), clock(60, 61), clock(60, 61)
 		}, "ClockSkew server s0"},
 
-		"no backup":       {func() { *f.Backup = api.BackupRecord{} }, "NoBackup backup"},
-		"failed backup":   {func() { f.Backup.Failure = "no space" }, "BackupFailed backup"},
-		"running backup":  {func() { f.Backup.Next = now.Add(-time.Minute) }, ""},
-		"overdue backup":  {func() { f.Backup.Next = now.Add(-day) }, "BackupOverdue backup"},
+		"no backup":      {func() { *f.Backup = api.BackupRecord{} }, "NoBackup backup"},
+		"failed backup":  {func() { f.Backup.Failure = "no space" }, "BackupFailed backup"},
+		"running backup": {func() { f.Backup.Next = now.Add(-time.Minute) }, ""},
+		"overdue backup": {func() { f.Backup.Next = now.Add(-day) }, "BackupOverdue backup"},
+		"failed schedule": {func() {
+			f.Backup.Failure = "no space"
+			f.BackupSchedules = []api.BackupSchedule{{Destination: "/a/", Due: now, Failure: "no space"}, {Destination: "/b/", Due: now}}
+		}, "BackupFailed backup of objects to /a/"},
+		"overdue schedule": {func() {
+			f.Backup.Next = now.Add(-day)
+			f.BackupSchedules = []api.BackupSchedule{{Destination: "s3://a/", Volumes: true, Due: f.Backup.Next}, {Destination: "/b/", Due: now}}
+		}, "BackupOverdue backup to s3://a/"},
 		"old backup":      {func() { f.Backup.Objects, f.Volumes = now.Add(-9*day), nil }, "BackupOld backup"},
 		"future backup":   {func() { f.Backup.Objects = now.Add(day) }, "?backups"},
 		"unsaved volumes": {func() { f.Backup.Volumes = time.Time{} }, "VolumesNotBackedUp backup"},

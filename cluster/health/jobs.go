@@ -81,6 +81,11 @@ func (s workloadSet) addRefusals(f *WorkloadFacts, owners map[workloadKey]worklo
 }
 
 func suggestRetry(j *batchv1.Job) string {
+	owner := metav1.GetControllerOfNoCopy(j)
+	if owner != nil && j.Annotations[batchv1.CronJobScheduledTimestampAnnotation] != "" { // Deleting this Job would not end the problem.
+		return suggestCronRetry(j.Namespace, owner.Name, "job/"+j.Name)
+	}
+
 	retry := "run it again"
 	if workflow := j.Labels[api.LabelWorkflow]; workflow != "" {
 		retry = fmt.Sprintf("run 'writ run %s -n %s --retry'", workflow, j.Namespace)

@@ -2,7 +2,6 @@ package health
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,11 +11,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/backuprecord"
 	"github.com/writ-dev/writ/cluster/controller"
 )
 
@@ -177,15 +176,12 @@ func readTLSSecrets(ctx context.Context, c api.Client, f *Facts) error {
 }
 
 func readBackup(ctx context.Context, c api.Client, f *Facts) error {
-	var record api.BackupRecord
-	m, err := controller.Get[corev1.ConfigMap](ctx, c, api.ConfigMap.Key(metav1.NamespaceSystem, api.BackupRecordName))
-	if err == nil {
-		if err := json.Unmarshal([]byte(m.Data[api.BackupRecordKey]), &record); err != nil {
-			return fmt.Errorf("the ConfigMap kube-system/%s is damaged (%w); run 'writ backup' to replace it", api.BackupRecordName, err)
-		}
-	} else if !apierrors.IsNotFound(err) {
+	records, err := backuprecord.Read(ctx, c)
+	if err != nil {
 		return err
 	}
-	f.Backup = &record
+
+	f.Backup = &records.Summary
+	f.BackupSchedules = records.Schedules
 	return nil
 }

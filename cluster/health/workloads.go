@@ -63,6 +63,7 @@ func checkWorkloads(r *Report, f Facts) {
 		all.addReplicas("DaemonSet", d.ObjectMeta, d.Status.ObservedGeneration, d.Status.NumberReady, d.Status.DesiredNumberScheduled)
 	}
 	jobOwners := all.addJobs(f.Workloads)
+	all.addSchedules(f.Workloads, f.Now)
 	all.addRefusals(f.Workloads, jobOwners)
 	for _, p := range f.Workloads.Pods {
 		key := findWorkload(p)

@@ -79,6 +79,7 @@ func TestWorkloadRules(t *testing.T) {
 	}
 	workflow := func(schedule string, phases ...api.RunPhase) []*api.Workflow {
 		w := &api.Workflow{ObjectMeta: web, Spec: api.WorkflowSpec{Schedule: schedule}}
+		w.Status.ScheduledUntil = new(metav1.NewTime(now))
 		for _, phase := range phases {
 			w.Status.Runs = append(w.Status.Runs, api.WorkflowRun{Phase: phase})
 		}

@@ -2,18 +2,15 @@ package server
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/backuprecord"
 	"github.com/writ-dev/writ/cluster/internal/backup"
 	"github.com/writ-dev/writ/cluster/internal/hold"
 	"github.com/writ-dev/writ/cluster/internal/transfer"
@@ -48,39 +45,21 @@ func prepareBackup(found *backup.Backup, r RestoreOptions) (hold.Result, error) 
 
 // recordBackup enters a backup into its own copy of the record, which was written before it.
 func recordBackup(ctx context.Context, c api.Client, created time.Time, hasAllVolumes bool) error {
-	return UpdateBackupRecord(ctx, c, func(record *api.BackupRecord) {
-		record.RecordSuccess(created, hasAllVolumes)
-		record.Failure = ""
+	return backuprecord.Update(ctx, c, func(records *backuprecord.Records) error {
+		records.Summary.RecordSuccess(created, hasAllVolumes)
+		records.ClearFailure()
+		return nil
 	})
 }
 
 // UpdateBackupRecord changes a cluster's record of its backups, and creates it if it is absent.
+//
+// Deprecated: Use [backuprecord.Update], which also has the records of the schedules.
 func UpdateBackupRecord(ctx context.Context, c api.Client, change func(*api.BackupRecord)) error {
-	m := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: api.BackupRecordName}}
-	write := c.Create
-	if live, err := controller.Get[corev1.ConfigMap](ctx, c, api.ConfigMap.Key(m.Namespace, m.Name)); err == nil {
-		m = live.DeepCopy()
-		write = c.Update
-	} else if !apierrors.IsNotFound(err) {
-		return err
-	}
-
-	var record api.BackupRecord
-	_ = json.Unmarshal([]byte(m.Data[api.BackupRecordKey]), &record) // A damaged record starts again.
-	change(&record)
-
-	text, err := json.Marshal(record)
-	if err != nil {
-		return err
-	}
-	m.Data = map[string]string{api.BackupRecordKey: string(text)}
-
-	o, err := api.Encode(api.ConfigMap, m)
-	if err != nil {
-		return err
-	}
-	_, err = write(ctx, o)
-	return err
+	return backuprecord.Update(ctx, c, func(records *backuprecord.Records) error {
+		change(&records.Summary)
+		return nil
+	})
 }
 
 // prepareCopiedData does for Options.FromBackup what a restore does, in the first term only.

@@ -97,6 +97,7 @@ func (s kubeStore) load(ctx context.Context, namespace, name string) (record, er
 
 func decodeWorkflow(name string, spec, runs *corev1.ConfigMap) (*api.Workflow, error) {
 	w := &api.Workflow{ObjectMeta: metav1.ObjectMeta{Namespace: spec.Namespace, Name: name, UID: runs.UID, ResourceVersion: runs.ResourceVersion, Annotations: runs.Annotations}}
+	w.CreationTimestamp = spec.CreationTimestamp
 	if err := json.Unmarshal([]byte(spec.Data["spec"]), &w.Spec); err != nil {
 		return nil, fmt.Errorf("decode ConfigMap %s: %w", spec.Name, err)
 	}

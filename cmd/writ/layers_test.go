@@ -44,7 +44,7 @@ var layers = []group{
 		internal/blueprint internal/index internal/indexset`)},
 	{name: "generators", folders: "cluster/builtin/gen", mayImport: "model"},
 	{name: "client", mayImport: "model", folders: listFolders("cluster", `
-		client controller fair health imagearchive jointoken metrics revision scheduler section workflow
+		backuprecord client controller fair health imagearchive jointoken metrics revision scheduler section workflow
 		internal/adoption internal/validity internal/binding internal/watchstream`)},
 	{name: "controllers", folders: "cluster/controllers", mayImport: "model client", isSeparated: true},
 	{name: "storage", folders: "cluster/consensus cluster/seal cluster/store", mayImport: "model"},

@@ -20,10 +20,15 @@ func TestReconcile(t *testing.T) {
 	wantComplete := Want("Job", `{.status.conditions[?(@.type=="Complete")].status}`, "True")
 	succeed, fail := Patch("Pod", `status: {phase: Succeeded}`), Patch("Pod", `status: {phase: Failed}`)
 	Cases{
-		"work queue":              {create(`parallelism: 2`), succeed, wantComplete, wantPods("Succeeded", "Succeeded")},
-		"counts outlive pods":     {create(""), succeed, Delete("Pod"), wantPods(), Want("Job", "{.status.succeeded}", "1")},
-		"deadline":                {create(`activeDeadlineSeconds: 30`), wantFailure(""), Advance(30 * time.Second), wantFailure("DeadlineExceeded"), wantPods()},
-		"TTL":                     {create(`ttlSecondsAfterFinished: 30`), succeed, wantComplete, Advance(30 * time.Second), WantNames("Job")},
+		"work queue":          {create(`parallelism: 2`), succeed, wantComplete, wantPods("Succeeded", "Succeeded")},
+		"counts outlive pods": {create(""), succeed, Delete("Pod"), wantPods(), Want("Job", "{.status.succeeded}", "1")},
+		"deadline":            {create(`activeDeadlineSeconds: 30`), wantFailure(""), Advance(30 * time.Second), wantFailure("DeadlineExceeded"), wantPods()},
+		"TTL":                 {create(`ttlSecondsAfterFinished: 30`), succeed, wantComplete, Advance(30 * time.Second), WantNames("Job")},
+		"TTL of a CronJob's run": {
+			create(`ttlSecondsAfterFinished: 0`),
+			Patch("Job", `metadata: {ownerReferences: [{apiVersion: batch/v1, kind: CronJob, name: nightly, uid: "1", controller: true}]}`),
+			succeed, wantComplete, Advance(5 * time.Second), WantNames("Job"),
+		},
 		"scale down":              {create(`parallelism: 3`), Patch("Job", `spec: {parallelism: 1}`), wantPods("Pending"), Want("Job", "{.status.failed}", "")},
 		"partial quota":           {Create("ResourceQuota/q", `spec: {hard: {pods: 1}}`), create(`parallelism: 3`), wantPods("Pending"), Want("Job", "{.status.active}", "1")},
 		"deletion releases pods":  {create(""), Delete("Job"), Want("Pod", "{.metadata.finalizers}", "")},

@@ -7,6 +7,7 @@ import (
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // A Job's outcome is final once it has the condition FailureTarget or
@@ -92,13 +93,22 @@ func (p *decision) finish(in input, pods census, outcome batchv1.JobCondition) {
 	p.event, p.eventType, p.message = "Completed", corev1.EventTypeNormal, "Job completed"
 }
 
+// minScheduledLifetime lets a CronJob record the success of a Job whose TTL is zero.
+const minScheduledLifetime = 5 * time.Second
+
 // expire removes the Job when it is over for long enough.
 func (p *decision) expire(in input, over *batchv1.JobCondition) {
 	ttl := in.job.Spec.TTLSecondsAfterFinished
 	if ttl == nil {
 		return
 	}
-	left := time.Duration(*ttl)*time.Second - in.now.Sub(over.LastTransitionTime.Time)
+
+	lifetime := time.Duration(*ttl) * time.Second
+	if owner := metav1.GetControllerOfNoCopy(in.job); owner != nil && owner.Kind == "CronJob" {
+		lifetime = max(lifetime, minScheduledLifetime)
+	}
+
+	left := lifetime - in.now.Sub(over.LastTransitionTime.Time)
 	if left <= 0 {
 		p.remove = true
 		return

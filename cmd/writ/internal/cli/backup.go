@@ -15,7 +15,7 @@ import (
 
 func (a *app) backupCmd() *cobra.Command {
 	var o backups.Options
-	var output string
+	var output, retired string
 	cmd := &cobra.Command{
 		Use: "backup FILE|DIR", Short: "Save a running cluster's objects, keys and volumes",
 		Long: `Save all objects at one revision, with the cluster's CA and token signing keys. Writes
@@ -40,13 +40,32 @@ AWS_MAX_ATTEMPTS (5) are read too. Without keys, the profile AWS_PROFILE of
 A restore needs s3:ListBucket and s3:GetObject. A backup also needs s3:PutObject,
 s3:DeleteObject, s3:AbortMultipartUpload and s3:ListBucketMultipartUploads.
 
---keep counts full, incomplete and object-only backups, and those of each cluster,
-separately. The number in a name decides the order.`,
+With --schedule, the command keeps running, makes each backup that is due, and repeats a
+failed backup. Each destination has its own record, which 'writ status' shows with an ID.
+A schedule that has stopped is a problem there until you retire it.
+
+A backup stays if any of the --keep flags keeps it, or if a schedule for the same directory
+does. Days, weeks and months are in UTC, and count only if they have a backup. Full,
+incomplete and object-only backups count separately, as do the backups of each cluster.
+The number in a name decides the order.`,
 		Example: `  writ backup cluster.backup --volumes --key-file backup.key
-  writ backup backups/ --volumes --key-file backup.key --schedule @daily --keep 7
-  writ backup s3://acme-backups/prod/ --volumes --key-file backup.key --keep 7`, Args: cobra.ExactArgs(1),
-		PreRunE: func(_ *cobra.Command, args []string) error { return backups.CheckLocation(args[0]) },
+  writ backup backups/ --volumes --key-file backup.key --schedule @daily --keep-daily 7 --keep-weekly 4
+  writ backup s3://acme-backups/prod/ --volumes --key-file backup.key --keep 7
+  writ backup --retire 3fa1c09e`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("retire") {
+				return cobra.NoArgs(cmd, args)
+			}
+			if err := cobra.ExactArgs(1)(cmd, args); err != nil {
+				return err
+			}
+			return backups.CheckLocation(args[0])
+		},
 		RunE: a.withClient(func(ctx context.Context, c *client.Client, args []string) error {
+			if len(args) == 0 {
+				return backups.Retire(ctx, a.ui, c, retired)
+			}
+
 			o.Path = args[0]
 			return backups.Run(ctx, a.ui, c, o, func(info server.BackupInfo) error {
 				if output != "" {
@@ -59,8 +78,12 @@ separately. The number in a name decides the order.`,
 	f := cmd.Flags()
 	f.StringVar(&o.KeyFile, "key-file", "", "encrypt the backup with the first key of this file")
 	f.BoolVar(&o.Volumes, "volumes", false, "also save the volumes and the uploaded images (needs --key-file)")
-	f.StringVar(&o.Schedule, "schedule", "", "keep running, and back up now and then on this cron schedule, in UTC (needs DIR)")
-	f.IntVar(&o.Keep, "keep", 0, "after a backup, delete all but this many in DIR; 0 keeps all")
+	f.StringVar(&o.Schedule, "schedule", "", "keep running, and back up on this cron schedule, in UTC (needs DIR)")
+	f.IntVar(&o.Keep, "keep", 0, "keep this many of the newest backups in DIR, and delete the others (default: keep all)")
+	f.IntVar(&o.KeepDaily, "keep-daily", 0, "keep the newest backup, and the first of each of this many days")
+	f.IntVar(&o.KeepWeekly, "keep-weekly", 0, "keep the newest backup, and the first of each of this many weeks")
+	f.IntVar(&o.KeepMonthly, "keep-monthly", 0, "keep the newest backup, and the first of each of this many months")
+	f.StringVar(&retired, "retire", "", "make no backup, but forget the schedule with this `ID` from 'writ status'")
 	a.outputFlag(cmd, &output)
 	return cmd
 }

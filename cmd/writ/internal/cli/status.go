@@ -40,7 +40,8 @@ On Writ's cluster, each other check is also an alert. Those with a * are critica
   workloads     CrashLoop, ImagePull, ContainerError, WorkloadUnavailable, PodPending,
                 RolloutStuck, CanaryHeld, DependencyNotReady, IngressServiceMissing,
                 IngressErrors*, IngressUnprotected*, IngressPasswordsInvalid,
-                IngressRouteIgnored, JobBlocked, JobFailed, WorkflowFailed, HeldAfterRestore
+                IngressRouteIgnored, JobBlocked, JobFailed, WorkflowFailed,
+                ScheduleOverdue, HeldAfterRestore
   volumes       VolumeMoveFailed, VolumeMoving, VolumeStaleCopies, VolumeNodeMissing*,
                 VolumeDataMissing*, VolumeDataUnexpected
   backups       BackupFailed*, BackupOverdue*, BackupOld, NoBackup, VolumesNotBackedUp

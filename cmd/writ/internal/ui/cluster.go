@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/backuprecord"
 	"github.com/writ-dev/writ/cluster/health"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/status"
 )
@@ -175,7 +176,19 @@ func showBackups(r health.Report) view {
 		next.Text = b.Next.UTC().Format(time.DateTime) + " UTC"
 	}
 
-	v := view{Head: []string{"State", "Last", "Last with volumes", "Next"}}
-	v.addRow(describeSubject(r, health.Backups, "backup"), cmp.Or(formatAge(b.Objects), never), cmp.Or(formatAge(b.Volumes), never), next)
+	v := view{Head: []string{"Backups", "State", "Last", "Last with volumes", "Next"}}
+	v.addRow(cell{Text: "Any destination"}, describeSubject(r, health.Backups, "backup"), cmp.Or(formatAge(b.Objects), never), cmp.Or(formatAge(b.Volumes), never), next)
+
+	for _, s := range r.BackupSchedules {
+		subject := health.CleanText(backuprecord.Describe(s))
+		last := cmp.Or(formatAge(s.LastSuccess), never)
+		lastWithVolumes := never
+		if s.Volumes {
+			lastWithVolumes = last
+		}
+
+		due := cell{Text: s.Due.UTC().Format(time.DateTime) + " UTC", Detail: s.Schedule}
+		v.addRow(cell{Text: subject, Detail: backuprecord.ID(s)}, describeSubject(r, health.Backups, subject), last, lastWithVolumes, due)
+	}
 	return v
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -24,27 +23,31 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 )
 
-const (
-	// retryDelay is the time until a failed scheduled backup is first repeated; it doubles.
-	retryDelay = time.Minute
-	// clockCheck is how soon a schedule notices that the clock has jumped.
-	clockCheck = 10 * time.Second
-)
-
 // Options are the argument and the flags of writ backup.
 type Options struct {
 	Path, KeyFile string
 	Volumes       bool
 	Schedule      string
-	Keep          int
+	// Keep and the next three fields are the counts of an api.BackupRetention.
+	Keep                               int
+	KeepDaily, KeepWeekly, KeepMonthly int
 }
+
+func (o Options) buildRetention() api.BackupRetention {
+	return api.BackupRetention{Last: o.Keep, Daily: o.KeepDaily, Weekly: o.KeepWeekly, Monthly: o.KeepMonthly}
+}
+
+func (o Options) prunes() bool { return o.buildRetention() != api.BackupRetention{} }
 
 type job struct {
 	Options
 	ui     *terminal.Printer
 	client *client.Client
 	report func(server.BackupInfo) error
+	now    func() time.Time
 	target location
+	// identity is set if the target is a directory.
+	identity api.BackupSchedule
 	// schedule is nil for a single backup.
 	schedule *schedule.Schedule
 }
@@ -52,49 +55,23 @@ type job struct {
 // Run makes one backup, or with a schedule continues until ctx ends. It calls report
 // for each backup that it has saved, also an incomplete one.
 func Run(ctx context.Context, ui *terminal.Printer, c *client.Client, o Options, report func(server.BackupInfo) error) error {
-	j := &job{Options: o, ui: ui, client: c, report: report}
+	j := &job{Options: o, ui: ui, client: c, report: report, now: time.Now}
 	if err := j.prepare(); err != nil {
 		return err
 	}
+
 	if j.schedule == nil {
-		return j.runOnce(ctx)
+		return explainForbidden(j.runOnce(ctx))
 	}
-	for delay := retryDelay; ; {
-		err := j.runOnce(ctx)
-		next := j.schedule.Next(time.Now())
-		switch retry := time.Now().Add(delay); {
-		case ctx.Err() != nil:
-			return nil
-		case apierrors.IsForbidden(err):
-			return err
-		case err == nil:
-			delay = retryDelay
-		case retry.Before(next):
-			next, delay = retry, 2*delay
-		}
-		if err != nil {
-			ui.Warnf("%v", err)
-		}
-		ui.Step("next", "%s", next.UTC().Format(time.RFC3339))
-		if !awaitTime(ctx, next) {
-			return nil
-		}
-	}
+	s := scheduler{job: j}
+	return s.run(ctx)
 }
 
-// awaitTime returns true when the clock reaches a time or that much time has passed,
-// so that neither a jump of the clock nor a suspended machine delays a backup.
-func awaitTime(ctx context.Context, t time.Time) bool {
-	t = t.Round(0)
-	ctx, cancel := context.WithTimeout(ctx, time.Until(t))
-	defer cancel()
-	for time.Now().Before(t) && ctx.Err() == nil {
-		select {
-		case <-ctx.Done():
-		case <-time.After(clockCheck):
-		}
+func explainForbidden(err error) error {
+	if apierrors.IsForbidden(err) {
+		return fmt.Errorf("%w; a backup needs admin.kubeconfig, or a login with cluster-admin in all namespaces", err)
 	}
-	return !errors.Is(ctx.Err(), context.Canceled)
+	return err
 }
 
 func (j *job) prepare() (err error) {
@@ -109,9 +86,9 @@ func (j *job) prepare() (err error) {
 		return terminal.UsageError("--volumes needs --key-file; create a key with 'writ key new backup.key', and store it apart from the backups")
 	case j.target.bucket != "" && j.KeyFile == "":
 		return terminal.UsageError("a backup to S3 needs --key-file; create a key with 'writ key new backup.key', and store it apart from the backups")
-	case j.Keep < 0:
-		return terminal.UsageError("--keep must not be negative")
-	case !j.target.isDir && (j.Keep > 0 || j.Schedule != ""):
+	case min(j.Keep, j.KeepDaily, j.KeepWeekly, j.KeepMonthly) < 0:
+		return terminal.UsageError("--keep must not be negative, nor must --keep-daily, --keep-weekly or --keep-monthly")
+	case !j.target.isDir && (j.prunes() || j.Schedule != ""):
 		return terminal.Usagef("--keep and --schedule need a directory; write %s/ to create one", j.Path)
 	}
 	if j.Schedule != "" {
@@ -126,33 +103,73 @@ func (j *job) prepare() (err error) {
 			return err
 		}
 	}
-	if j.target.bucket != "" {
-		return nil // Each backup checks the bucket, so that a failure is recorded and repeated.
-	}
-	if j.target.isDir {
-		return atomicfile.MkdirAll(j.Path, atomicfile.Options{Mode: 0o700})
-	}
-	return server.BackupFile{Path: j.Path}.CheckReplaceable()
+	return j.prepareTarget()
 }
 
+// prepareTarget leaves the check of a bucket to each backup, so that a failure is recorded
+// and repeated.
+func (j *job) prepareTarget() (err error) {
+	isLocal := j.target.bucket == ""
+	switch {
+	case isLocal && j.target.isDir:
+		err = atomicfile.MkdirAll(j.Path, atomicfile.Options{Mode: 0o700})
+	case isLocal:
+		err = server.BackupFile{Path: j.Path}.CheckReplaceable()
+	}
+
+	if err == nil && j.target.isDir {
+		j.identity, err = j.identify()
+	}
+	return err
+}
+
+// runOnce makes a manual backup.
 func (j *job) runOnce(ctx context.Context) error {
+	outcome := j.backUp(ctx)
+	if ctx.Err() != nil || apierrors.IsForbidden(outcome.err) {
+		return outcome.err
+	}
+
+	if err := j.recordManual(ctx, outcome); err != nil && outcome.info.File != "" {
+		j.ui.Warnf("'writ status' will not show this backup: %v", err)
+	}
+	return j.reportResult(outcome)
+}
+
+func (j *job) reportResult(outcome result) error {
+	if outcome.info.File == "" {
+		return outcome.err
+	}
+	return errors.Join(j.report(outcome.info), outcome.err)
+}
+
+// backUp saves a backup, and then prunes its directory.
+func (j *job) backUp(ctx context.Context) result {
 	info, err := j.save(ctx)
 	if atomicfile.IsDiskFull(err) {
 		err = fmt.Errorf("%w; free space there, or choose another place. Earlier backups are untouched", err)
 	}
-	if apierrors.IsForbidden(err) {
-		return fmt.Errorf("%w; a backup needs admin.kubeconfig, or a login with cluster-admin in all namespaces", err)
+
+	outcome := result{info: info, isComplete: err == nil, err: err}
+	if info.File != "" && j.prunes() {
+		if err := j.prune(ctx, info.File); err != nil {
+			outcome.err = errors.Join(outcome.err, fmt.Errorf("the backup is saved, but the pruning failed: %w", err))
+		}
 	}
-	if ctx.Err() != nil {
-		return err
+	return outcome
+}
+
+func (j *job) openDirectory(ctx context.Context) (directory, error) {
+	store, err := j.target.openStorage(j.ui)
+	if err != nil {
+		return directory{}, err
 	}
-	if recordErr := j.record(ctx, info, err); recordErr != nil && info.File != "" {
-		j.ui.Warnf("'writ status' will not show this backup: %v", recordErr)
+
+	system, err := j.client.Get(ctx, api.Namespace.Key("", metav1.NamespaceSystem))
+	if err != nil {
+		return directory{}, err
 	}
-	if info.File != "" {
-		return errors.Join(j.report(info), err)
-	}
-	return err
+	return directory{store, j.target.path, fmt.Sprintf("%.8s", system.Meta().UID)}, nil
 }
 
 // save returns both results for an incomplete backup, which replaces no complete one.
@@ -167,33 +184,44 @@ func (j *job) save(ctx context.Context) (info server.BackupInfo, err error) {
 		request.open = j.client.OpenBackupWithVolumes
 	}
 
-	var dir directory
-	if j.target.isDir {
-		system, err := j.client.Get(ctx, api.Namespace.Key("", metav1.NamespaceSystem))
-		if err != nil {
-			return info, err
-		}
-		dir = directory{store, j.target.path, fmt.Sprintf("%.8s", system.Meta().UID)}
-		if request.paths, err = dir.chooseNames(ctx, j.Volumes, time.Now()); err != nil {
-			return info, err
-		}
-	} else {
-		request.paths = j.chooseFileNames()
+	if request.paths, err = j.choosePaths(ctx); err != nil {
+		return info, err
 	}
 
 	info, err = store.save(ctx, request)
 	if err == nil && j.Volumes {
 		err = checkVolumes(info)
 	}
-
-	if info.File != "" && j.Keep > 0 {
-		deleted, pruneErr := dir.prune(ctx, info.File, j.Keep)
-		for _, path := range deleted {
-			j.ui.Step("deleted", "%s", path)
-		}
-		err = errors.Join(err, pruneErr)
-	}
 	return info, err
+}
+
+func (j *job) prune(ctx context.Context, saved string) error {
+	dir, err := j.openDirectory(ctx)
+	if err != nil {
+		return err
+	}
+	keep, err := j.readRetention(ctx)
+	if err != nil {
+		return err
+	}
+
+	deleted, err := dir.prune(ctx, saved, keep)
+	for _, path := range deleted {
+		j.ui.Step("deleted", "%s", path)
+	}
+	return err
+}
+
+func (j *job) choosePaths(ctx context.Context) (targetPaths, error) {
+	if !j.target.isDir {
+		return j.chooseFileNames(), nil
+	}
+
+	dir, err := j.openDirectory(ctx)
+	if err != nil {
+		return targetPaths{}, err
+	}
+	return dir.chooseNames(ctx, j.Volumes, j.now())
 }
 
 func (j *job) chooseFileNames() targetPaths {
@@ -233,23 +261,4 @@ func (r explainingReader) Read(b []byte) (int, error) {
 		err = fmt.Errorf("the transfer from the server was interrupted (%v); try again", err)
 	}
 	return n, err
-}
-
-// record updates the cluster's api.BackupRecord.
-func (j *job) record(ctx context.Context, info server.BackupInfo, failure error) error {
-	return server.UpdateBackupRecord(ctx, j.client, func(r *api.BackupRecord) {
-		if info.File != "" {
-			r.RecordSuccess(info.Created, info.HasVolumes && !slices.ContainsFunc(info.Volumes, isOmitted))
-		}
-
-		r.Failure = ""
-		if failure != nil {
-			r.Failure = fmt.Sprintf("%.2000s", failure)
-		}
-
-		r.Next = time.Time{}
-		if j.schedule != nil {
-			r.Next = j.schedule.Next(time.Now()).UTC()
-		}
-	})
 }

@@ -3,7 +3,6 @@ package backups
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -65,52 +64,6 @@ func (d directory) chooseNames(ctx context.Context, withVolumes bool, now time.T
 		return d.store.join(d.path, fmt.Sprintf("writ-%s-%06d-%s.%s.backup", d.cluster, number, now.UTC().Format(timeLayout), kind))
 	}
 	return targetPaths{name(kind), name(kindIncomplete)}, err
-}
-
-// prune deletes all but the newest backups of the same kind as saved, and the
-// incomplete ones that are older than every full one that stays.
-func (d directory) prune(ctx context.Context, saved string, keep int) (deleted []string, _ error) {
-	expired, err := d.listExpired(ctx, saved, keep)
-	if err != nil {
-		return nil, fmt.Errorf("no older backup was deleted: %w", err)
-	}
-
-	for _, path := range expired {
-		if err := d.store.remove(ctx, path); err != nil {
-			return deleted, err
-		}
-		deleted = append(deleted, path)
-	}
-	return deleted, nil
-}
-
-// listExpired neither counts nor returns a file that has only the name of a backup.
-func (d directory) listExpired(ctx context.Context, saved string, keep int) (expired []string, _ error) {
-	entries, err := d.list(ctx)
-	if err != nil {
-		return nil, err
-	}
-
-	kind := fileName.FindStringSubmatch(filepath.Base(saved))[3]
-	kept := 0
-	for _, e := range entries {
-		isSuperseded := kind == kindFull && e.kind == kindIncomplete && kept >= keep
-		if e.kind != kind && !isSuperseded {
-			continue
-		}
-
-		isBackup, err := d.store.isBackup(ctx, e.path)
-		switch {
-		case err != nil:
-			return nil, err
-		case !isBackup:
-		case e.kind == kind && (kept < keep || e.path == saved):
-			kept++
-		default:
-			expired = append(expired, e.path)
-		}
-	}
-	return expired, nil
 }
 
 // findLatest returns the newest full backup, or without one the newest of the objects.

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/writ-dev/writ/cluster/api"
 )
 
 func TestRetention(t *testing.T) {
@@ -21,7 +23,7 @@ func TestRetention(t *testing.T) {
 			err = os.WriteFile(paths.complete, nil, 0o600)
 		}
 		if err == nil {
-			_, err = d.prune(t.Context(), paths.complete, 2)
+			_, err = d.prune(t.Context(), paths.complete, api.BackupRetention{Last: 2})
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/backuprecord"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
 )
@@ -22,8 +22,7 @@ func isDerived(item Item, all []Item) bool {
 	}
 
 	isRootCA := api.ConfigMap.Is(o) && o.Name() == "kube-root-ca.crt"
-	isBackupRecord := o.Key() == api.ConfigMap.Key(metav1.NamespaceSystem, api.BackupRecordName)
-	if isRootCA || isBackupRecord || isProvisioned(o) {
+	if isRootCA || backuprecord.IsRecord(o.Key()) || isProvisioned(o) {
 		return true
 	}
 

@@ -10,6 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/duration"
 
+	"github.com/writ-dev/writ/cluster/backuprecord"
 	"github.com/writ-dev/writ/cluster/health"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/members"
 )
@@ -23,6 +24,9 @@ func (r Report) Print(out io.Writer) error {
 	printNodeCount(w, r.Nodes)
 	if b := r.Backup; b != nil {
 		fmt.Fprintf(w, "last backup: %s; with volumes: %s\n", r.formatAge(b.Objects), r.formatAge(b.Volumes))
+	}
+	for _, s := range r.BackupSchedules {
+		fmt.Fprintf(w, "schedule %s, %s: last success %s; due %s\n", backuprecord.ID(s), health.CleanText(backuprecord.Describe(s)), r.formatAge(s.LastSuccess), s.Due.UTC().Format(time.RFC3339))
 	}
 	if r.OtherAlerts > 0 {
 		fmt.Fprintf(w, "%s firing below critical severity; see 'writ get alerts -A'\n", health.FormatCount(r.OtherAlerts, "alert"))

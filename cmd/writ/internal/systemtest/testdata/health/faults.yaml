@@ -159,7 +159,7 @@ volumes:
     subject: backup
     cause:
     - kubectl -n kube-system patch configmap writ-backup -p '{"data":{"record.json":"{\"objects\":\"2020-01-01T00:00:00Z\",\"next\":\"2020-01-02T00:00:00Z\"}"}}'
-    repair: [writ backup backups/ --volumes --key-file key]
+    repair: [writ backup --retire unnamed, writ backup backups/ --volumes --key-file key]
   - code: BackupOverdue
     subject: backup
 - - code: CheckUnknown
@@ -212,6 +212,15 @@ workloads:
     subject: Workflow default/report
     cause: ['writ apply "$FILES/workflow" --yes']
     repair: [writ delete workflow --yes]
+  # The run never ends, and its record says that it began long ago.
+  - code: ScheduleOverdue
+    subject: Workflow default/endless
+    text: has not ended
+    cause:
+    - writ apply "$FILES/endless" --yes
+    - kubectl wait workflow endless --for 'jsonpath={.status.runs[0].phase}=Running' --timeout 1m
+    - kubectl patch workflow endless --subresource status --type merge -p '{"status":{"scheduledUntil":"2020-01-01T00:00:00Z"}}'
+    repair: [writ delete endless --yes]
   - code: HeldAfterRestore
     subject: Job default/held
     text: kubectl delete job held
