@@ -141,8 +141,11 @@ bench-edit: $(BIN)/docker $(BIN)/shop/docker-registry ## Measure a save under wr
 CLASSES := $(BIN)/classes
 WEED    := $(CLASSES)/bin/weed
 
+$(BIN)/minio/bin/minio:
+	micromamba create -y -q -p $(BIN)/minio -c conda-forge 'minio-server=2025.01.20'
+
 .PHONY: s3
-s3: $(WEED) ## Back up to SeaweedFS and restore from it (needs Linux, micromamba and curl).
+s3: $(WEED) $(BIN)/minio/bin/minio released ## Back up to SeaweedFS and to MinIO with Object Lock, and restore (needs Linux, micromamba and curl).
 	$(call runSuites,s3) -count=1 -timeout 5m
 
 .PHONY: shop

@@ -33,9 +33,14 @@ AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION, and for storage other t
 AWS_ENDPOINT_URL. Any other URL or HOST:PATH is rejected.
 
 AWS_SESSION_TOKEN, AWS_DEFAULT_REGION, AWS_ENDPOINT_URL_S3, AWS_CA_BUNDLE and
-AWS_MAX_ATTEMPTS (5) are read too. Without keys, the profile AWS_PROFILE of
-~/.aws/credentials or AWS_SHARED_CREDENTIALS_FILE is used. Instance roles, SSO and
-~/.aws/config are not. The default region is us-east-1.
+AWS_MAX_ATTEMPTS (5) are read too. Without keys in variables, the profile AWS_PROFILE gives
+the keys, and region, endpoint_url, services and ca_bundle unless a variable is set. It is read
+from ~/.aws/credentials and ~/.aws/config, or AWS_SHARED_CREDENTIALS_FILE and AWS_CONFIG_FILE.
+Roles, SSO and credential_process are not supported. The default region is us-east-1.
+
+On S3, a backup is verified during its upload and read back afterwards. In DIR it counts
+once it has a marker, NAME.verified-complete or NAME.verified-incomplete. An incomplete
+backup to FILE is discarded and made again as FILE.incomplete.
 
 A restore needs s3:ListBucket and s3:GetObject. A backup also needs s3:PutObject,
 s3:DeleteObject, s3:AbortMultipartUpload and s3:ListBucketMultipartUploads.

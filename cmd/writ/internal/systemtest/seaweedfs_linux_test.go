@@ -80,12 +80,20 @@ func TestBackupToSeaweedFS(t *testing.T) {
 		t.Errorf("an unfinished upload is left: %s", uploads)
 	}
 	listing := l.run(seaweedCurl + "-f " + seaweedEndpoint + "/backups?list-type=2")
-	if got := regexp.MustCompile(`-\d{6}-|\.tmp`).FindAllString(listing, -1); strings.Join(got, "") != "-000002--000003-" {
+	if got := regexp.MustCompile(`-\d{6}-|\.tmp`).FindAllString(listing, -1); strings.Join(got, "") != "-000002--000002--000003--000003-" {
 		t.Errorf("the bucket has %s", listing)
 	}
 	if out := l.run("writ restore " + dir + " --key-file key --data from-dir"); !strings.Contains(out, "-000003-") {
 		t.Errorf("the restore did not use the latest backup:\n%s", out)
 	}
+
+	// Without its marker, the latest backup is unverified.
+	marker := regexp.MustCompile(`writ-\w+-000003-[\w.]+verified-complete`).FindString(listing)
+	l.run(seaweedCurl + "-f -X DELETE " + seaweedEndpoint + escapedDir + marker)
+	if out := l.run("writ restore " + dir + " --key-file key --data from-earlier"); !regexp.MustCompile(`-000003-.*unverified`).MatchString(out) {
+		t.Errorf("the restore did not pass over the unverified backup:\n%s", out)
+	}
+	l.run(seaweedCurl + "-f -X PUT -d verified " + seaweedEndpoint + escapedDir + marker)
 
 	l.run("writ backup s3://backups/single --key-file key")
 	l.run("writ backup s3://backups/single --key-file key")

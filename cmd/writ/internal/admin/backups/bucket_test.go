@@ -31,6 +31,7 @@ import (
 const testDir = "s3://bucket/prod/"
 
 // bucketLab is a cluster, and a fake S3 server whose listings have two objects on a page.
+// Like some real servers, it copies nothing and requires checksums.
 type bucketLab struct {
 	t       *testing.T
 	cluster *client.Client
@@ -95,7 +96,15 @@ func (l *bucketLab) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f.handle(w, r)
 		return
 	}
-	l.fake.ServeHTTP(w, r)
+
+	switch {
+	case r.Header.Get("X-Amz-Copy-Source") != "":
+		refuse(400, "NotImplemented")(w, r)
+	case r.Method == http.MethodPut && r.Header.Get("Content-MD5") == "":
+		refuse(400, "InvalidRequest")(w, r)
+	default:
+		l.fake.ServeHTTP(w, r)
+	}
 }
 
 func (l *bucketLab) backUp(ctx context.Context, o Options) (file string, _ error) {
@@ -194,6 +203,12 @@ func isReadOf(suffix string) func(*http.Request) bool {
 	return func(r *http.Request) bool { return r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, suffix) }
 }
 
+// isReadBack matches the download of an object that exists and has no marker.
+func (l *bucketLab) isReadBack(r *http.Request) bool {
+	objects, path := l.readObjects(), "s3:/"+r.URL.Path
+	return r.Method == http.MethodGet && objects[path] != "" && objects[path+completeSuffix] == ""
+}
+
 func expectFailure(t *testing.T, err error, want string) {
 	t.Helper()
 	if err == nil || !strings.Contains(err.Error(), want) {
@@ -216,7 +231,7 @@ func TestBucketRetention(t *testing.T) {
 	latest := l.mustBackUp(Options{Path: testDir, Volumes: true, Keep: 2})
 	_, err := l.backUp(t.Context(), Options{Path: testDir + "notes"})
 	expectFailure(t, err, "is not a backup")
-	l.expectObjects(append(others, files[3], latest)...)
+	l.expectObjects(append(others, files[3], files[3]+completeSuffix, latest, latest+completeSuffix)...)
 
 	result, err := l.restore(testDir, filepath.Join(t.TempDir(), "data"))
 	if err != nil || result.File != latest || !result.Encrypted {
@@ -237,7 +252,6 @@ func TestFailedBackupChangesNoObject(t *testing.T) {
 	}
 	before := l.readObjects()
 
-	isCopy := func(r *http.Request) bool { return r.Header.Get("X-Amz-Copy-Source") != "" }
 	isCompletion := func(r *http.Request) bool { return r.Method == http.MethodPost && r.URL.Query().Has("uploadId") }
 	for _, tt := range []struct {
 		name    string
@@ -250,9 +264,7 @@ func TestFailedBackupChangesNoObject(t *testing.T) {
 		{"no connection", fault{isAny, cutUpload}, "check the network", targets},
 		{"cut upload", fault{isPart, cutUpload}, "check the network", targets},
 		{"failed completion", fault{isCompletion, refuse(200, "InternalError")}, "InternalError", targets},
-		{"cut verification", fault{isReadOf(".tmp"), l.cutDownload}, "check the network", targets},
-		{"damaged upload", fault{isReadOf(".tmp"), l.damageDownload}, "could not be verified", targets},
-		{"failed copy", fault{isCopy, refuse(200, "InternalError")}, "InternalError", targets},
+		{"damaged upload", fault{l.isReadBack, l.damageDownload}, "could not be verified", targets[:1]},
 		{"failed later page", fault{isLaterPage, refuse(503, "SlowDown")}, "SlowDown", targets[:1]},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -279,11 +291,11 @@ func TestFailedListingPrunesNothing(t *testing.T) {
 	l := newBucketLab(t)
 	first, second := l.mustBackUp(Options{Path: testDir}), l.mustBackUp(Options{Path: testDir})
 
-	// Only the new backup makes a second page.
-	l.fault.Store(&fault{func(r *http.Request) bool { return isLaterPage(r) && len(l.readObjects()) > 2 }, refuse(503, "SlowDown")})
+	// Only the listings after the new backup fail.
+	l.fault.Store(&fault{func(r *http.Request) bool { return isLaterPage(r) && len(l.readObjects()) > 4 }, refuse(503, "SlowDown")})
 	third, err := l.backUp(t.Context(), Options{Path: testDir, Keep: 1})
 	expectFailure(t, err, "no older backup was deleted")
-	l.expectObjects(first, second, third)
+	l.expectObjects(addMarkers(first, second, third)...)
 
 	_, err = l.restore(testDir, t.TempDir())
 	expectFailure(t, err, "SlowDown")
@@ -307,19 +319,17 @@ func TestCutRestoreIsNotCorruption(t *testing.T) {
 
 func TestInterruptedBackupCleansUp(t *testing.T) {
 	l := newBucketLab(t)
-	for _, step := range []func(*http.Request) bool{isPart, isReadOf(".tmp")} {
-		ctx, cancel := context.WithCancel(t.Context())
-		l.fault.Store(&fault{step, func(w http.ResponseWriter, r *http.Request) {
-			cancel()
-			cutUpload(w, r)
-		}})
+	ctx, cancel := context.WithCancel(t.Context())
+	l.fault.Store(&fault{isPart, func(w http.ResponseWriter, r *http.Request) {
+		cancel()
+		cutUpload(w, r)
+	}})
 
-		_, err := l.backUp(ctx, Options{Path: testDir})
-		expectFailure(t, err, "canceled")
-		l.expectObjects()
-		if uploads := l.listUnfinished(); strings.Contains(uploads, "<Upload>") {
-			t.Errorf("an upload is left: %s", uploads)
-		}
+	_, err := l.backUp(ctx, Options{Path: testDir})
+	expectFailure(t, err, "canceled")
+	l.expectObjects()
+	if uploads := l.listUnfinished(); strings.Contains(uploads, "<Upload>") {
+		t.Errorf("an upload is left: %s", uploads)
 	}
 }
 
@@ -334,7 +344,7 @@ func TestLeftoversOfKilledRuns(t *testing.T) {
 	}
 	l.send(http.MethodPost, testDir+"writ-0000000a-000001-20200101T000000Z.full.backup?uploads", "")
 
-	l.expectObjects(l.mustBackUp(Options{Path: testDir, Keep: 1}), running, foreign)
+	l.expectObjects(append(addMarkers(l.mustBackUp(Options{Path: testDir, Keep: 1})), running, foreign)...)
 	if uploads := l.listUnfinished(); strings.Contains(uploads, "20200101") || strings.Count(uploads, "<Upload>") != 2 {
 		t.Errorf("the unfinished uploads are %s", uploads)
 	}

@@ -44,8 +44,8 @@ func TestRetention(t *testing.T) {
 		save(ours, kind)
 	}
 	expect(ours, "7o 6i 5i 3f 2f")
-	if latest, newer, err := ours.findLatest(t.Context()); !strings.Contains(latest, "-000003-") || newer != 3 {
-		t.Errorf("the latest is %s, after %d: %v", latest, newer, err)
+	if latest, newer, err := ours.findLatest(t.Context()); !strings.Contains(latest, "-000003-") || len(newer) != 3 {
+		t.Errorf("the latest is %s, after %v: %v", latest, newer, err)
 	}
 	save(theirs, kindFull)
 	save(ours, kindFull)

@@ -39,6 +39,8 @@ func PrintSaved(out io.Writer, ui *terminal.Printer, info server.BackupInfo) err
 			fmt.Fprintf(&text, "dumped %s: %s, without a pause\n", describe(v), size)
 		case v.Method == server.MethodEmpty && v.Warning == "":
 			fmt.Fprintf(&text, "skipped %s: it has no data\n", describe(v))
+		case isOmitted(v) && info.HasVolumes:
+			fmt.Fprintf(&text, "omitted %s: the backup is incomplete\n", describe(v))
 		case v.PausedMillis > 0:
 			fmt.Fprintf(&text, "copied %s: %s, with its pods paused for %s\n", describe(v), size, time.Duration(v.PausedMillis)*time.Millisecond)
 		case v.Method == server.MethodCopy:

@@ -71,6 +71,8 @@ func (d directory) prune(ctx context.Context, saved string, keep api.BackupReten
 		return nil, fmt.Errorf("no older backup was deleted: %w", err)
 	}
 
+	// The oldest go first, because a locked bucket refuses to delete the newer backups.
+	slices.SortStableFunc(expired, func(a, b entry) int { return a.number - b.number })
 	for _, e := range expired {
 		if err := d.store.remove(ctx, e.path); err != nil {
 			return deleted, err

@@ -2,9 +2,12 @@ package backups
 
 import (
 	"context"
+	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/server"
@@ -19,8 +22,12 @@ type storage interface {
 	join(dir, name string) string
 	// isBackup looks only at the start of a file.
 	isBackup(ctx context.Context, path string) (bool, error)
+	// needsMarker reports whether a backup that has no marker is unverified. followsMarked
+	// tells whether an earlier backup of its cluster has a marker.
+	needsMarker(ctx context.Context, path string, followsMarked bool) (bool, error)
+	// remove deletes a backup and then its marker, so that an interrupt leaves only the marker.
 	remove(ctx context.Context, path string) error
-	// save gives a backup one of its paths only after it has been read back and verified.
+	// save returns a backup's description only after it has been read back and verified.
 	save(ctx context.Context, r saveRequest) (server.BackupInfo, error)
 	// newSource returns a source whose reads end with ctx.
 	newSource(ctx context.Context, path, keyFile string) server.BackupSource
@@ -34,12 +41,9 @@ type saveRequest struct {
 	withVolumes bool
 }
 
-// choosePath returns the path that a verified backup deserves.
-func (r saveRequest) choosePath(info server.BackupInfo) string {
-	if r.withVolumes && checkVolumes(info) != nil {
-		return r.paths.incomplete
-	}
-	return r.paths.complete
+// isIncomplete reports whether a verified backup lacks a volume that was requested.
+func (r saveRequest) isIncomplete(info server.BackupInfo) bool {
+	return r.withVolumes && checkVolumes(info) != nil
 }
 
 // openStorage sends no request.
@@ -79,10 +83,23 @@ func findSource(ctx context.Context, ui *terminal.Printer, o RestoreOptions) (so
 		return source, err
 	}
 	ui.Step("using", "%s", path)
-	if newer > 0 {
-		ui.Warnf("%d newer backups lack some or all volumes; name one to use it instead", newer)
-	}
+	warnOfNewer(ui, newer)
 	return store.newSource(ctx, path, o.KeyFile), nil
+}
+
+// warnOfNewer names each backup whose name may hide why a restore passed over it.
+func warnOfNewer(ui *terminal.Printer, newer []entry) {
+	lacking := 0
+	for _, e := range newer {
+		if e.kind != kindObjects {
+			ui.Warnf("passed over %s, which is %s; name it to use it instead", e.path, e.kind)
+		} else {
+			lacking++
+		}
+	}
+	if lacking > 0 {
+		ui.Warnf("%d newer backups lack all volumes; name one to use it instead", lacking)
+	}
 }
 
 // disk is the local file system.
@@ -104,9 +121,25 @@ func (disk) isBackup(_ context.Context, path string) (bool, error) {
 	return server.BackupFile{Path: path}.CheckReplaceable() == nil, nil
 }
 
-func (disk) remove(_ context.Context, path string) error { return os.Remove(path) }
+// needsMarker goes by the order, because the download of a bucket drops the metadata.
+func (disk) needsMarker(_ context.Context, _ string, followsMarked bool) (bool, error) {
+	return followsMarked, nil
+}
 
-func (disk) save(ctx context.Context, r saveRequest) (server.BackupInfo, error) {
+func (disk) remove(_ context.Context, path string) error {
+	if err := os.Remove(path); err != nil {
+		return err
+	}
+
+	for _, suffix := range markerSuffixes {
+		if err := os.Remove(path + suffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d disk) save(ctx context.Context, r saveRequest) (server.BackupInfo, error) {
 	atomicfile.RemoveLeftovers(filepath.Dir(r.paths.complete))
 
 	stream, err := r.open(ctx)
@@ -124,13 +157,30 @@ func (disk) save(ctx context.Context, r saveRequest) (server.BackupInfo, error) 
 		return info, err
 	}
 
-	if path := r.choosePath(info); path != info.File {
-		if err := atomicfile.Rename(info.File, path); err != nil {
+	if r.withVolumes && !r.isIncomplete(info) {
+		if err := atomicfile.Rename(info.File, r.paths.complete); err != nil {
 			return info, err
 		}
-		info.File = path
+		info.File = r.paths.complete
 	}
-	return info, nil
+	return info, d.continueMarkers(ctx, r, info)
+}
+
+// continueMarkers marks a new backup in the download of a bucket, where it would otherwise
+// count as unverified.
+func (d disk) continueMarkers(ctx context.Context, r saveRequest, info server.BackupInfo) error {
+	if !r.paths.isNumbered {
+		return nil
+	}
+
+	names, err := d.list(ctx, filepath.Dir(info.File))
+	if err != nil || !slices.ContainsFunc(names, isMarker) {
+		return err
+	}
+	return atomicfile.Write(r.chooseMarker(info), atomicfile.Options{Mode: 0o600}, func(f *os.File) error {
+		_, err := f.WriteString(markerText)
+		return err
+	})
 }
 
 func (disk) newSource(_ context.Context, path, keyFile string) server.BackupSource {

@@ -10,8 +10,10 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/md5"
 	"crypto/sha256"
 	"crypto/tls"
+	"encoding/base64"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -28,7 +30,7 @@ import (
 
 const (
 	firstRetryDelay, maxRetryDelay = 250 * time.Millisecond, 10 * time.Second
-	// assemblyTimeout is for the requests in which the server copies or joins data.
+	// assemblyTimeout is for the request in which the server joins the parts of an upload.
 	assemblyTimeout = 5 * time.Minute
 	maxDocumentSize = 8 << 20
 )
@@ -112,7 +114,7 @@ func (c *Client) call(ctx context.Context, r request) (header http.Header, body 
 			return err
 		}
 
-		// A copy or a completion can fail after its status has been sent.
+		// A completion can fail after its status has been sent.
 		if failure := c.parseError(response, body); failure.Code != "" {
 			return failure
 		}
@@ -160,6 +162,12 @@ func (c *Client) signRequest(ctx context.Context, r request) (*http.Request, err
 		return nil, err
 	}
 	maps.Copy(signed.Header, r.header)
+
+	// All servers know this checksum, and Amazon requires a checksum under Object Lock.
+	if r.method == http.MethodPut {
+		checksum := md5.Sum(r.body)
+		signed.Header.Set("Content-MD5", base64.StdEncoding.EncodeToString(checksum[:]))
+	}
 
 	hash := sha256.Sum256(r.body)
 	signer := sigv4.New(func(o *v4.SignerOptions) {

@@ -54,7 +54,7 @@ func TestTransfersSurviveCuts(t *testing.T) {
 
 	want := make([]byte, 2*partSize+1)
 	_, _ = rand.Read(want)
-	size, err := c.Upload(t.Context(), "a b+c/é", func(w io.Writer) error {
+	err := c.Upload(t.Context(), "a b+c/é", Metadata{"kind": "test"}, func(w io.Writer) error {
 		_, err := w.Write(want)
 		return err
 	})
@@ -65,8 +65,15 @@ func TestTransfersSurviveCuts(t *testing.T) {
 	defer object.Close()
 	got, err := io.ReadAll(object)
 	must(t, err)
-	if !bytes.Equal(got, want) || size != int64(len(want)) || !cutUpload.Load() {
-		t.Errorf("uploaded %d of %d bytes, and read %d that differ", size, len(want), len(got))
+	if !bytes.Equal(got, want) || !cutUpload.Load() {
+		t.Errorf("uploaded %d bytes, and read %d that differ", len(want), len(got))
+	}
+
+	if metadata, err := c.ReadMetadata(t.Context(), "a b+c/é"); metadata["kind"] != "test" {
+		t.Errorf("the metadata is %v: %v", metadata, err)
+	}
+	if _, err := c.ReadMetadata(t.Context(), "absent"); !IsNotFound(err) {
+		t.Errorf("got %v for a missing object", err)
 	}
 }
 
@@ -91,51 +98,6 @@ func TestStall(t *testing.T) {
 	expectError(t, err, "stalled")
 }
 
-func TestCopyAbove5GB(t *testing.T) {
-	const size = 6<<30 + 1
-	ranges := make(chan string, 100)
-	c := connect(t, func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case r.URL.Query().Has("uploads"):
-			fmt.Fprint(w, "<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>")
-		case r.Method == http.MethodPut:
-			ranges <- r.Header.Get("X-Amz-Copy-Source-Range")
-			fmt.Fprint(w, "<CopyPartResult><ETag>e</ETag></CopyPartResult>")
-		case r.Method == http.MethodPost:
-			fmt.Fprint(w, "<CompleteMultipartUploadResult/>")
-		default:
-			w.Header().Set("Content-Length", fmt.Sprint(int64(size)))
-		}
-	})
-	must(t, c.Copy(t.Context(), "from", "to", size))
-	close(ranges)
-
-	var next int64
-	for r := range ranges {
-		var first, last int64
-		if _, err := fmt.Sscanf(r, "bytes=%d-%d", &first, &last); err != nil || first != next || last-first >= 5e9 {
-			t.Fatalf("after %d bytes, the range is %q", next, r)
-		}
-		next = last + 1
-	}
-	if next != size {
-		t.Errorf("copied %d bytes", next)
-	}
-}
-
-func TestShortCopyIsDeleted(t *testing.T) {
-	var isDeleted atomic.Bool
-	c := connect(t, func(w http.ResponseWriter, r *http.Request) {
-		isDeleted.Store(r.Method == http.MethodDelete && r.URL.Path == "/bucket/to")
-		fmt.Fprint(w, "<CopyObjectResult/>")
-	})
-
-	expectError(t, c.Copy(t.Context(), "from", "to", 1000), "instead of 1000")
-	if !isDeleted.Load() {
-		t.Error("the copy was kept")
-	}
-}
-
 func TestPartLimit(t *testing.T) {
 	w := &partWriter{multipart: &multipart{parts: slices.Repeat([]completedPart{{}}, maxParts)}}
 	expectError(t, w.flush(), "limit of 156 GiB")
@@ -151,6 +113,9 @@ func TestUnexpectedResponses(t *testing.T) {
 		{200, "<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>", "cut the listing short"},
 		{400, "<Error><Code>AuthorizationHeaderMalformed</Code><Region>eu-west-1</Region></Error>", "set AWS_REGION to eu-west-1"},
 		{403, "<Error><Code>ExpiredToken</Code><Message>hunter2</Message></Error>", "renew the credentials"},
+		{403, "<Error><Code>RetentionPolicyNotMet</Code></Error>", "retention forbids"},
+		{403, "<Error><Code>AccessDenied</Code><Message>Access Denied because object protected by object lock.</Message></Error>", "retention forbids"},
+		{400, "<Error><Code>InvalidRequest</Code><Message>Object is WORM protected and cannot be overwritten</Message></Error>", "retention forbids"},
 		{502, "", "502 Bad Gateway"},
 	} {
 		c := connect(t, func(w http.ResponseWriter, _ *http.Request) {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
@@ -42,6 +43,9 @@ type responseError struct {
 func (c *Client) parseError(response *http.Response, body []byte) *responseError {
 	e := &responseError{status: response.StatusCode}
 	_ = xml.Unmarshal(body, e)
+	if response.Request.Method == http.MethodHead && e.status == http.StatusNotFound { // It has no body.
+		e.Code = "NoSuchKey"
+	}
 	e.Region = cmp.Or(e.Region, response.Header.Get("X-Amz-Bucket-Region"))
 	if e.Region == c.config.region {
 		e.Region = ""
@@ -81,6 +85,8 @@ func (e *responseError) suggestRemedy() string {
 	}
 
 	switch {
+	case e.isRetained():
+		return "the bucket's retention forbids deleting or replacing the object; wait until it expires, or keep backups for longer than the retention"
 	case e.Region != "":
 		return "set AWS_REGION to " + e.Region
 	case e.status == http.StatusForbidden:
@@ -91,9 +97,14 @@ func (e *responseError) suggestRemedy() string {
 	return "check AWS_ENDPOINT_URL, AWS_REGION and the bucket's settings"
 }
 
+// isRetained also reads the message, because Amazon and MinIO answer with general codes.
+func (e *responseError) isRetained() bool {
+	return regexp.MustCompile(`(?i)RetentionPolicyNotMet|UnderActiveHold|ObjectLocked|protected by object lock|WORM protected`).MatchString(e.Code + " " + e.Message)
+}
+
 func (e *responseError) isTransient() bool {
 	switch e.Code {
-	case "InternalError", "SlowDown", "RequestTimeout":
+	case "InternalError", "SlowDown", "RequestTimeout", "BadDigest":
 		return true
 	}
 	return e.status == http.StatusTooManyRequests || e.status >= http.StatusInternalServerError

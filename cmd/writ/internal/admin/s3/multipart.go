@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// CleanupTimeout bounds the requests that clean up after a failure or an interrupt.
-const CleanupTimeout = 10 * time.Second
+// cleanupTimeout bounds the request that cleans up after a failure or an interrupt.
+const cleanupTimeout = 10 * time.Second
 
 // Unfinished is a multipart upload that has been neither completed nor aborted.
 type Unfinished struct {
@@ -74,12 +74,17 @@ type completedPart struct {
 	ETag       string
 }
 
-func (c *Client) beginMultipart(ctx context.Context, key string) (*multipart, error) {
+func (c *Client) beginMultipart(ctx context.Context, key string, metadata Metadata) (*multipart, error) {
+	header := http.Header{}
+	for name, value := range metadata {
+		header.Set(metadataPrefix+name, value)
+	}
+
 	type result struct {
 		XMLName xml.Name `xml:"InitiateMultipartUploadResult"`
 		ID      string   `xml:"UploadId"`
 	}
-	begun, err := fetchDocument[result](ctx, c, request{method: http.MethodPost, key: key, query: url.Values{"uploads": {""}}})
+	begun, err := fetchDocument[result](ctx, c, request{method: http.MethodPost, key: key, query: url.Values{"uploads": {""}}, header: header})
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +126,7 @@ func (m *multipart) abort(ctx context.Context) {
 		return
 	}
 
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), CleanupTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
 	_ = m.client.Abort(ctx, Unfinished{Key: m.key, ID: m.id})
 }

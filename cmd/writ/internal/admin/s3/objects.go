@@ -4,17 +4,9 @@ import (
 	"context"
 	"encoding/xml"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
-	"strconv"
-)
-
-const (
-	// copyPartSize bounds the time of one request. S3 copies at most 5 GB at once.
-	copyPartSize = 256 << 20
-
-	copySourceHeader = "X-Amz-Copy-Source"
+	"strings"
 )
 
 var errEndlessListing = errors.New("the storage cut the listing short without a way to continue; check that it supports ListObjectsV2")
@@ -55,58 +47,31 @@ func (c *Client) Delete(ctx context.Context, key string) error {
 	return err
 }
 
-type copyResult struct{ ETag string }
-
-// Copy has the server copy an object of a known size. The copy appears whole or not at all.
-func (c *Client) Copy(ctx context.Context, from, to string, size int64) error {
-	source := "/" + c.bucket + "/" + escapeKey(from)
-
-	var err error
-	if size > copyPartSize {
-		err = c.copyParts(ctx, source, to, size)
-	} else {
-		_, err = c.requestCopy(ctx, request{key: to, header: http.Header{copySourceHeader: {source}}})
-	}
-	if err != nil {
-		return err
-	}
-
-	header, _, err := c.call(ctx, request{method: http.MethodHead, key: to})
-	if err != nil {
-		return err
-	}
-	if got := header.Get("Content-Length"); got != strconv.FormatInt(size, 10) {
-		mismatch := fmt.Errorf("the storage's copy has %s bytes instead of %d, and is discarded; check the storage", got, size)
-		return errors.Join(mismatch, c.Delete(ctx, to))
-	}
-	return nil
+// Put creates a small object with one request.
+func (c *Client) Put(ctx context.Context, key string, content []byte) error {
+	_, _, err := c.call(ctx, request{method: http.MethodPut, key: key, body: content})
+	return err
 }
 
-func (c *Client) copyParts(ctx context.Context, source, to string, size int64) error {
-	m, err := c.beginMultipart(ctx, to)
+// Metadata is the user metadata of an object, by names in lower case.
+type Metadata map[string]string
+
+const metadataPrefix = "x-amz-meta-"
+
+// ReadMetadata returns the metadata that an object was uploaded with.
+func (c *Client) ReadMetadata(ctx context.Context, key string) (Metadata, error) {
+	header, _, err := c.call(ctx, request{method: http.MethodHead, key: key})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer m.abort(ctx)
 
-	for start := int64(0); start < size; start += copyPartSize {
-		r := m.newPartRequest()
-		r.header = http.Header{
-			copySourceHeader:            {source},
-			copySourceHeader + "-Range": {fmt.Sprintf("bytes=%d-%d", start, min(start+copyPartSize, size)-1)},
+	metadata := Metadata{}
+	for field := range header {
+		for _, prefix := range []string{metadataPrefix, "x-goog-meta-"} {
+			if name, ok := strings.CutPrefix(strings.ToLower(field), prefix); ok {
+				metadata[name] = header.Get(field)
+			}
 		}
-		etag, err := c.requestCopy(ctx, r)
-		if err != nil {
-			return err
-		}
-		m.addPart(etag)
 	}
-	return m.complete(ctx)
-}
-
-func (c *Client) requestCopy(ctx context.Context, r request) (etag string, _ error) {
-	r.method = http.MethodPut
-	r.stallTimeout = assemblyTimeout
-	result, err := fetchDocument[copyResult](ctx, c, r)
-	return result.ETag, err
+	return metadata, nil
 }

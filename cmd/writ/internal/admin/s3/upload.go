@@ -10,13 +10,13 @@ import (
 // All parts but the last have one size, because some servers require that.
 const partSize, maxParts = 16 << 20, 10_000
 
-// Upload creates an object from what write produces, and returns its size. It calls write
-// only after the server has accepted the upload, and holds two parts in memory. After a
-// failure it aborts the upload.
-func (c *Client) Upload(ctx context.Context, key string, write func(io.Writer) error) (size int64, _ error) {
-	m, err := c.beginMultipart(ctx, key)
+// Upload creates an object from what write produces. It calls write only after the server
+// has accepted the upload, and holds two parts in memory. The object appears only if write
+// succeeds. After a failure, Upload aborts the upload.
+func (c *Client) Upload(ctx context.Context, key string, metadata Metadata, write func(io.Writer) error) error {
+	m, err := c.beginMultipart(ctx, key, metadata)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer m.abort(ctx)
 
@@ -28,22 +28,21 @@ func (c *Client) Upload(ctx context.Context, key string, write func(io.Writer) e
 	}()
 
 	if err := write(w); err != nil {
-		return 0, err
+		return err
 	}
 	if err := w.flush(); err != nil {
-		return 0, err
+		return err
 	}
 	if err := w.awaitPart(); err != nil {
-		return 0, err
+		return err
 	}
-	return w.size, m.complete(ctx)
+	return m.complete(ctx)
 }
 
 // partWriter fills one part while it sends the previous one.
 type partWriter struct {
 	multipart *multipart
 	ctx       context.Context // that of Upload, since Write has none
-	size      int64
 	// filling is the next part, and spare the buffer of the one before.
 	filling, spare []byte
 	sending        *transfer
@@ -71,7 +70,6 @@ func (w *partWriter) Write(p []byte) (written int, _ error) {
 
 		n := min(len(p), partSize-len(w.filling))
 		w.filling = append(w.filling, p[:n]...)
-		w.size += int64(n)
 		written += n
 		p = p[n:]
 	}
