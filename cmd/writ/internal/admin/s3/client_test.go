@@ -98,6 +98,33 @@ func TestStall(t *testing.T) {
 	expectError(t, err, "stalled")
 }
 
+func TestStalledUploadIsAborted(t *testing.T) {
+	var isAborted atomic.Bool
+	c := connect(t, func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.Query().Has("uploads"):
+			fmt.Fprint(w, "<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>")
+		case r.Method == http.MethodPut:
+			_, _ = io.Copy(io.Discard, r.Body)
+			<-r.Context().Done()
+		case r.Method == http.MethodDelete:
+			isAborted.Store(r.URL.Query().Get("uploadId") == "1")
+		default:
+			t.Errorf("got %s %s", r.Method, r.URL)
+		}
+	})
+	c.config.stallTimeout = 300 * time.Millisecond
+
+	err := c.Upload(t.Context(), "key", nil, func(w io.Writer) error {
+		_, err := io.WriteString(w, "data")
+		return err
+	})
+	expectError(t, err, "stalled")
+	if !isAborted.Load() {
+		t.Error("the upload was not aborted")
+	}
+}
+
 func TestPartLimit(t *testing.T) {
 	w := &partWriter{multipart: &multipart{parts: slices.Repeat([]completedPart{{}}, maxParts)}}
 	expectError(t, w.flush(), "limit of 156 GiB")

@@ -61,6 +61,7 @@ func TestInvalidConfig(t *testing.T) {
 	for variables, want := range map[string]string{
 		"":                              "no S3 credentials",
 		"HOME=absent AWS_PROFILE=work":  "profile [work]",
+		"AWS_CONFIG_FILE=absent":        "profile [default] of absent",
 		testSecret:                      "set both",
 		"AWS_ENDPOINT_URL=s3.test:9000": "https://HOST",
 		"AWS_REGION=a.test/":            "not a region",

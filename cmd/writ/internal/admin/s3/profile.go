@@ -140,8 +140,9 @@ func (p profile) explainMissingKeys() error {
 	}
 
 	const remedy = "no S3 credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
-	if p.credentialsPath == "" {
+	path := cmp.Or(p.credentialsPath, p.configPath)
+	if path == "" {
 		return errors.New(remedy + ", or AWS_SHARED_CREDENTIALS_FILE")
 	}
-	return fmt.Errorf("%s, or add both to the profile [%s] of %s", remedy, p.name, p.credentialsPath)
+	return fmt.Errorf("%s, or add both to the profile [%s] of %s", remedy, p.name, path)
 }
