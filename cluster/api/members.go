@@ -1,6 +1,13 @@
 package api
 
-import "time"
+import (
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+)
 
 // Routes and headers of a cluster's servers.
 const (
@@ -86,6 +93,16 @@ type MemberStatus struct {
 	// Features has the names of the member's features, as in package cluster/feature, separated
 	// by commas. Read it with [SplitList].
 	Features string `json:"features,omitempty"`
+}
+
+// RunsOn reports whether the member's host is the name or an address of a node.
+func (m MemberStatus) RunsOn(node *corev1.Node) bool {
+	host, _, _ := net.SplitHostPort(m.Address)
+	shortName, _, _ := strings.Cut(host, ".")
+	if strings.EqualFold(host, node.Name) || (net.ParseIP(host) == nil && strings.EqualFold(shortName, node.Name)) {
+		return true
+	}
+	return slices.ContainsFunc(node.Status.Addresses, func(a corev1.NodeAddress) bool { return strings.EqualFold(a.Address, host) })
 }
 
 // ServerToken is a token with which servers can join the cluster.

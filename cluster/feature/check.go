@@ -71,7 +71,7 @@ func explainGap(support *api.FeatureSupport, f *Feature) (causes, fixes []string
 	}
 	if len(gap.Nodes) > 0 {
 		causes = append(causes, "an older agent runs on "+nameMembers("node", gap.Nodes))
-		fixes = append(fixes, "upgrade each such agent or, if its machine is gone for good, run 'kubectl delete node' for it")
+		fixes = append(fixes, "upgrade each such agent or, if its machine is gone for good, run 'writ drain NODE --lost'")
 	}
 	return causes, fixes
 }

@@ -103,7 +103,7 @@ func checkConditions(r *Report, n *corev1.Node) {
 	}
 	if !affinity.IsReady(n) {
 		r.report("NodeNotReady", about, "not ready: "+cause,
-			"read its agent's log and start or reconnect it; if the machine is gone for good, run 'kubectl delete node "+n.Name+"'")
+			"read its agent's log and start or reconnect it; if the machine is gone for good, run 'writ drain "+n.Name+" --lost'")
 	}
 	if n.Spec.Unschedulable {
 		r.report("NodeCordoned", about, "it is cordoned, and gets no new pods", "run 'writ uncordon "+n.Name+"'")

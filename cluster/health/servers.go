@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/cluster/affinity"
 	"github.com/writ-dev/writ/cluster/api"
 )
 
@@ -22,7 +25,7 @@ func checkServers(r *Report, f Facts) {
 
 	var versions []string
 	for _, m := range s.Members {
-		checkServer(r, m)
+		checkServer(r, m, f.Nodes)
 		if m.Error != "" {
 			continue
 		}
@@ -46,11 +49,15 @@ func checkServers(r *Report, f Facts) {
 
 func nameServer(m api.MemberStatus) subject { return subject{text: "server " + m.Address} }
 
-func checkServer(r *Report, m api.MemberStatus) {
+func checkServer(r *Report, m api.MemberStatus, nodes []*corev1.Node) {
 	about := nameServer(m)
 	if m.Error != "" {
-		r.report("ServerUnreachable", about, "unreachable: "+m.Error,
-			"read its log and start or reconnect it; if it is lost for good, run 'writ server remove "+m.ID+"'")
+		removal := "writ server remove " + m.ID
+		if i := slices.IndexFunc(nodes, func(n *corev1.Node) bool { return m.RunsOn(n) && !affinity.IsReady(n) }); i >= 0 {
+			removal = "writ drain " + nodes[i].Name + " --lost"
+		}
+
+		r.report("ServerUnreachable", about, "unreachable: "+m.Error, "read its log and start or reconnect it; if it is lost for good, run '"+removal+"'")
 		r.addConsequence(Servers, "disk, certificate and clock of "+about.text, "it is unreachable")
 		r.markUnknown(about, "ServerLagging", "ServerDiskFull", "ServerDiskLow", "CertificateExpiring", "CertificateExpired", "ClockSkew")
 		return

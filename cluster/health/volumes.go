@@ -38,7 +38,7 @@ func checkVolumes(r *Report, f Facts) {
 		isJoined := slices.ContainsFunc(f.Nodes, func(n *corev1.Node) bool { return n.Name == node })
 		if node != "" && f.Nodes != nil && !isJoined {
 			r.report("VolumeNodeMissing", about, "its node "+node+" is not in the cluster",
-				"join that machine again under the same name, or restore the volume: see 'writ restore --help'")
+				"join that machine again under the same name, or run 'writ drain "+node+" --lost --move-volumes-to NODE --backup BACKUP --key-file FILE'")
 		}
 	}
 }

@@ -74,7 +74,7 @@ func (c *Client) BindNodeKey(ctx context.Context, name string, b NodeKeyBinding)
 // or has stopped and discarded its key.
 func (t *tx) checkNameAbandoned(record object.Object) error {
 	name := record.Name()
-	remedy := fmt.Sprintf("if that node is gone for good, free the name with 'kubectl delete node %s'", name)
+	remedy := fmt.Sprintf("if that node is gone for good, free the name with 'writ drain %s --lost --leave-volumes'", name)
 	if node, registered := t.get(api.Node.Key("", name)); !registered {
 		since, _ := time.Parse(time.RFC3339, record.Meta().Annotations["since"])
 		if t.now.Sub(since) >= registrationTime {

@@ -14,7 +14,7 @@ import (
 	"github.com/writ-dev/writ/cluster/sleep"
 )
 
-const noLeader = "this server has no leader: an election is under way, or it cannot reach a majority of the servers; see 'writ status'"
+const noLeader = "this server has no leader: an election is under way, or it cannot reach a majority of the servers; on a server, run 'writ status' with its admin.kubeconfig, which needs no leader"
 
 // electionWaits is how many election timeouts a request waits for a leader.
 const electionWaits = 5

@@ -59,7 +59,7 @@ func (t Volumes) serveRestore(_ http.ResponseWriter, r *http.Request) error {
 // explainToClient keeps a client from taking an unreachable node for a failed server.
 func explainToClient(err error) error {
 	if apierrors.IsServiceUnavailable(err) {
-		return apierrors.NewBadRequest(fmt.Sprintf("%v; start that agent, or delete the Node if the machine is gone", err))
+		return apierrors.NewBadRequest(fmt.Sprintf("%v; start that agent, or run 'writ drain NODE --lost' if the machine is gone", err))
 	}
 	return err
 }

@@ -11,23 +11,33 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/admin/drain"
+	"github.com/writ-dev/writ/cmd/writ/internal/view/members"
 )
 
 func (a *app) drainCmd() *cobra.Command {
-	var o drain.Options
-	cmd := a.nodeCmd("drain", "Cordon a node and evict its pods", func(ctx context.Context, c *client.Client, node string) (drain.Result, error) {
+	o := drain.Options{LostOptions: drain.LostOptions{RemoveServer: members.Remove}}
+	cmd := a.nodeCmd("drain", "Cordon a node and evict its pods, or retire a lost machine", func(ctx context.Context, c *client.Client, node string) (drain.Result, error) {
 		return drain.Run(ctx, a.ui, c, node, o)
 	})
 	cmd.Long = `Cordon NODE, evict its pods as fast as their PodDisruptionBudgets allow, and wait until
 they are gone. DaemonSet pods stay. 'writ uncordon' returns the node to service.
 
 A pod with a local volume can run nowhere else, so it needs --move-volumes-to or
---leave-volumes. It is down while its volume moves.`
+--leave-volumes. It is down while its volume moves.
+
+--lost retires a machine that is gone for good. It shows a plan and asks first. Then it
+removes the machine's server, deletes the Node, and restores its volumes from --backup to
+the node of --move-volumes-to. If it is interrupted, run it again.`
+	cmd.Example += "\n  writ drain node-2 --lost --move-volumes-to node-1 --backup /mnt/backups --key-file backup.key"
 	f := cmd.Flags()
 	f.BoolVar(&o.Force, "force", false, "also evict pods that no controller will replace")
 	f.BoolVar(&o.DeleteEmptyDirData, "delete-emptydir-data", false, "also evict pods with emptyDir volumes, whose data is lost")
 	f.StringVar(&o.MoveVolumesTo, "move-volumes-to", "", "move the node's volumes, and with them their pods, to this node")
 	f.BoolVar(&o.LeaveVolumes, "leave-volumes", false, "also evict pods with local volumes, which stay down until 'writ uncordon'")
+	f.BoolVar(&o.Lost, "lost", false, "remove a machine that is gone for good, with its server")
+	f.StringVar(&o.Backup, "backup", "", "with --lost: restore the volumes from this backup, directory or s3:// URL")
+	f.StringVar(&o.KeyFile, "key-file", "", "with --backup: the key file that the backup was encrypted with")
+	f.BoolVarP(&o.Yes, "yes", "y", false, "with --lost: do not ask for confirmation")
 	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait for evictions, and for the pods of each moved volume to be ready; 0 waits forever")
 	return cmd
 }
@@ -57,6 +67,10 @@ func (a *app) nodeCmd(verb, short string, run func(context.Context, *client.Clie
 			}
 			if output != "" {
 				return a.ui.Encode(output, result)
+			}
+			if result.Retired {
+				_, err = fmt.Fprintf(a.out, "node/%s retired\n", result.Node)
+				return err
 			}
 			if len(result.Stranded) > 0 {
 				_, err = fmt.Fprintf(a.out, "node/%s emptied; down until 'writ uncordon %[1]s': %s\n", result.Node, strings.Join(result.Stranded, ", "))

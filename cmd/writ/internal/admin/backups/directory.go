@@ -66,14 +66,6 @@ func (d directory) parseNames(names []string) (entries []entry) {
 	return entries
 }
 
-// findKind returns "" if no entry has the path.
-func findKind(entries []entry, path string) string {
-	if i := slices.IndexFunc(entries, func(e entry) bool { return e.path == path }); i >= 0 {
-		return entries[i].kind
-	}
-	return ""
-}
-
 // chooseNames numbers the next backup after all names, also those of unverified backups and of markers.
 func (d directory) chooseNames(ctx context.Context, withVolumes bool, now time.Time) (targetPaths, error) {
 	names, err := d.store.list(ctx, d.path)

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/server"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 )
@@ -126,7 +127,7 @@ func TestIncompleteBackupInBucketDirectory(t *testing.T) {
 	l.saveIncomplete(d)
 	incomplete := l.saveIncomplete(d)
 
-	_, err := d.prune(t.Context(), incomplete, 1)
+	_, err := d.prune(t.Context(), incomplete, api.BackupRetention{Last: 1})
 	check(t, err)
 	l.expectObjects(append(addMarkers(full), incomplete, incomplete+incompleteSuffix)...)
 	l.expectRestore(testDir, full, "-000003-.*incomplete")

@@ -1,5 +1,5 @@
 // Package drain cordons nodes and evicts their pods. It uses only the Eviction
-// API, so the server enforces PodDisruptionBudgets.
+// API, so the server enforces PodDisruptionBudgets. It also retires lost machines.
 package drain
 
 import (
@@ -29,6 +29,7 @@ type Options struct {
 	// MoveVolumesTo is the node that takes the volumes. LeaveVolumes evicts their pods anyway.
 	MoveVolumesTo string
 	LeaveVolumes  bool
+	LostOptions
 }
 
 // Result is the state of a node after a command. Pods are NAMESPACE/NAME.
@@ -43,6 +44,11 @@ type Result struct {
 	Moved    []string `json:"moved,omitempty"`
 	// DowntimeSeconds is, by moved volume, the time from the eviction of its pods to their readiness.
 	DowntimeSeconds map[string]float64 `json:"downtimeSeconds,omitempty"`
+	// Retired says that a lost machine is out of the cluster. RemovedServers are the addresses
+	// of its servers, and Restored the PersistentVolumes that have come from the backup.
+	Retired        bool     `json:"retired,omitempty"`
+	RemovedServers []string `json:"removedServers,omitempty"`
+	Restored       []string `json:"restored,omitempty"`
 }
 
 // SetUnschedulable cordons or uncordons a node.
@@ -70,9 +76,16 @@ func Run(ctx context.Context, ui *terminal.Printer, c *client.Client, node strin
 	if o.MoveVolumesTo != "" && o.LeaveVolumes {
 		return Result{}, terminal.UsageError("use either --move-volumes-to or --leave-volumes")
 	}
+	if err := o.validateLost(); err != nil {
+		return Result{}, err
+	}
 	if err := d.checkTarget(ctx); err != nil {
 		return Result{}, err
 	}
+	if o.Lost {
+		return d.retire(ctx)
+	}
+
 	if _, err := d.listPods(ctx); err != nil {
 		return Result{}, err
 	}
@@ -154,7 +167,7 @@ func (d *drainer) evictPods(ctx context.Context) (remaining []string, err error)
 	}
 	for _, p := range pods {
 		name := p.Namespace + "/" + p.Name
-		why := "still terminating; if the machine is off, delete the Node or taint it " + corev1.TaintNodeOutOfService
+		why := "still terminating; if the machine is gone for good, add --lost, and if it is only off, taint the Node " + corev1.TaintNodeOutOfService
 		if p.DeletionTimestamp == nil {
 			switch err := d.client.Evict(ctx, p.Namespace, p.Name, string(p.UID)); {
 			case err == nil:

@@ -58,7 +58,7 @@ func loadRecord(path string) (record, error) {
 		err = r.validate()
 	}
 	if err != nil {
-		return r, fmt.Errorf("the node identity %s is corrupt: %w; restore it from a backup, or remove it, run 'kubectl delete node NAME' and join again with 'writ token create'", path, err)
+		return r, fmt.Errorf("the node identity %s is corrupt: %w; restore it from a backup, or remove it, run 'writ drain NAME --lost --leave-volumes' and join again with 'writ token create'", path, err)
 	}
 	return r, nil
 }

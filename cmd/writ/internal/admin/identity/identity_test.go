@@ -95,8 +95,8 @@ func TestNameIsBoundUntilNodeIsDeleted(t *testing.T) {
 	must(Open(t.Context(), first))
 	wantRefusal(t, second, "try again in a minute")
 	id := register(t, Options{Dir: first.Dir})
-	wantRefusal(t, second, "kubectl delete node n1")
-	wantRefusal(t, Options{Dir: second.Dir, Name: "n1", Kubeconfig: c.NodeKubeconfig()}, "kubectl delete node n1")
+	wantRefusal(t, second, "writ drain n1 --lost")
+	wantRefusal(t, Options{Dir: second.Dir, Name: "n1", Kubeconfig: c.NodeKubeconfig()}, "writ drain n1 --lost")
 
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
