@@ -25,6 +25,8 @@ import (
 
 const (
 	temporaryPrefix, temporarySuffix = ".writ-", ".tmp"
+	// lockedPrefix begins the name of a temporary file that its writer keeps locked.
+	lockedPrefix = temporaryPrefix + "locked-"
 	// leftoverAge is how long a temporary file is unmodified before it counts as abandoned.
 	leftoverAge = time.Hour
 )
@@ -48,6 +50,9 @@ type Options struct {
 	// NoSync skips the syncs, so a power cut may damage the file. It is for content
 	// that is verified when it is read, or that SyncTree syncs later.
 	NoSync bool
+	// Lock locks the temporary file, so that RemoveLeftovers can delete it as soon as its
+	// writer has been killed. It is for large files.
+	Lock bool
 }
 
 // WriteFile creates or replaces a file.
@@ -107,12 +112,18 @@ func write(fsys fileSystem, path string, o Options, fill func(*os.File) error) e
 
 func (t target) replace(o Options, fill func(*os.File) error) error {
 	temporary, mode := temporaryPrefix+rand.Text()+temporarySuffix, o.Mode
+	if o.Lock {
+		temporary = lockedPrefix + rand.Text() + temporarySuffix
+	}
 	if t.old != nil {
 		mode &= 0o600 // until it has the old file's owner
 	}
 	f, err := t.dir.OpenFile(temporary, os.O_RDWR|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err
+	}
+	if o.Lock {
+		tryLock(f) // Where this fails, RemoveLeftovers gets no lock either.
 	}
 	if err = t.setAttributes(f, o); err == nil {
 		err = fill(f)
@@ -193,15 +204,35 @@ func OpenLockFile(path string, o Options) (*os.File, error) {
 }
 
 // RemoveLeftovers removes the temporary files that killed processes left in dir an
-// hour or more ago. What it cannot remove stays for the next call.
+// hour or more ago, or at any time with Options.Lock. What it cannot remove stays for
+// the next call.
 func RemoveLeftovers(dir string) {
 	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {
 		if !strings.HasPrefix(e.Name(), temporaryPrefix) || !strings.HasSuffix(e.Name(), temporarySuffix) {
 			continue
 		}
-		if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > leftoverAge {
-			_ = os.Remove(filepath.Join(dir, e.Name()))
+
+		path := filepath.Join(dir, e.Name())
+		if info, err := e.Info(); err == nil && isAbandoned(path, info) {
+			_ = os.Remove(path)
 		}
 	}
+}
+
+func isAbandoned(path string, info fs.FileInfo) bool {
+	isOld := time.Since(info.ModTime()) > leftoverAge
+	wasLocked := strings.HasPrefix(info.Name(), lockedPrefix) && info.Mode().IsRegular() && info.Size() > 0
+	if !wasLocked {
+		return isOld
+	}
+
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		return isOld
+	}
+	defer f.Close()
+
+	isLocked, isSupported := tryLock(f)
+	return isLocked || (isOld && !isSupported)
 }

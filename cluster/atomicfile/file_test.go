@@ -97,6 +97,20 @@ func TestRemoveLeftovers(t *testing.T) {
 	}
 }
 
+func TestLockedLeftoverIsRemovedAtOnce(t *testing.T) {
+	t.Chdir(t.TempDir())
+	check(t, os.WriteFile(lockedPrefix+"killed"+temporarySuffix, []byte("part"), 0o600))
+
+	check(t, Write("large", Options{Mode: 0o600, Lock: true}, func(f *os.File) error {
+		_, err := f.WriteString("whole")
+		RemoveLeftovers(".")
+		return err
+	}))
+	if left, _ := filepath.Glob("*"); fmt.Sprint(left) != "[large]" {
+		t.Errorf("left %v", left)
+	}
+}
+
 func TestOutputToOpenFile(t *testing.T) {
 	f, err := os.Create(filepath.Join(t.TempDir(), "stdout"))
 	check(t, err)

@@ -16,3 +16,5 @@ func countLinks(fs.FileInfo) int { return 1 }
 
 // syncFileSystem does nothing: on Windows it needs an administrator.
 func syncFileSystem(string) error { return nil }
+
+func tryLock(*os.File) (isLocked, isSupported bool) { return false, false }

@@ -29,3 +29,9 @@ func readOwner(info fs.FileInfo) owner {
 }
 
 func countLinks(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Nlink) }
+
+// tryLock takes an exclusive lock that lasts until f is closed.
+func tryLock(f *os.File) (isLocked, isSupported bool) {
+	err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+	return err == nil, err == nil || err == syscall.EWOULDBLOCK
+}

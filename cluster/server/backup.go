@@ -76,7 +76,7 @@ func (b BackupFile) Save(stream io.Reader) (BackupInfo, error) {
 		return BackupInfo{}, err
 	}
 	var found *backup.Backup
-	err = atomicfile.Write(b.Path, atomicfile.Options{Mode: 0o600, Secret: true}, func(f *os.File) error {
+	err = atomicfile.Write(b.Path, atomicfile.Options{Mode: 0o600, Secret: true, Lock: true}, func(f *os.File) error {
 		err := copyEncrypted(f, stream, keys)
 		if err == nil {
 			_, err = f.Seek(0, io.SeekStart)

@@ -177,10 +177,7 @@ func (d disk) continueMarkers(ctx context.Context, r saveRequest, info server.Ba
 	if err != nil || !slices.ContainsFunc(names, isMarker) {
 		return err
 	}
-	return atomicfile.Write(r.chooseMarker(info), atomicfile.Options{Mode: 0o600}, func(f *os.File) error {
-		_, err := f.WriteString(markerText)
-		return err
-	})
+	return atomicfile.WriteFile(r.chooseMarker(info), []byte(markerText), atomicfile.Options{Mode: 0o600})
 }
 
 func (disk) newSource(_ context.Context, path, keyFile string) server.BackupSource {
