@@ -37,6 +37,7 @@ func (a *agent) serveHealth(w http.ResponseWriter, r *http.Request) {
 			report.Volumes = append(report.Volumes, e.Name())
 		}
 		report.VolumeRecords = a.volumes.ReadRecords(report.Volumes)
+		report.BackupPauses = a.volumes.ReadPauses(report.Volumes)
 	}
 
 	var probing sync.WaitGroup

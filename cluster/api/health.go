@@ -38,6 +38,9 @@ type NodeHealth struct {
 	// VolumeRecords has what the node remembers of those volumes, by name. Older agents
 	// remember nothing.
 	VolumeRecords map[string]VolumeRecord `json:"volumeRecords,omitempty"`
+	// BackupPauses has the current or latest backup pause of those volumes, by name. A
+	// volume whose latest backup needed no pause has no entry.
+	BackupPauses map[string]BackupPause `json:"backupPauses,omitempty"`
 	// RuntimeError is why the container runtime did not respond.
 	RuntimeError string `json:"runtimeError,omitempty"`
 	// Tunnels has the result of a probe of each other node, by name. It is nil if the
@@ -47,6 +50,31 @@ type NodeHealth struct {
 	// old to report them.
 	Ports []PublishedPort `json:"ports,omitzero"`
 }
+
+// BackupPause is a time for which a backup has paused the pods of a volume.
+type BackupPause struct {
+	// Millis is its length so far, in milliseconds.
+	Millis int64 `json:"millis"`
+	// Ongoing reports whether the pods are still paused.
+	Ongoing bool `json:"ongoing,omitempty"`
+	// Cause is what determines its length.
+	Cause PauseCause `json:"cause"`
+}
+
+// PauseCause says what a node does during a [BackupPause].
+type PauseCause string
+
+const (
+	// PauseChanges means that the node adds the latest changes to its local copy.
+	PauseChanges PauseCause = "Changes"
+	// PauseFileSystem means that the node makes its whole local copy, because the file
+	// system does not show which files have changed.
+	PauseFileSystem PauseCause = "FileSystem"
+	// PauseNoRoom means that the node sends the volume, because a local copy does not fit.
+	PauseNoRoom PauseCause = "NoRoom"
+	// PauseNoCopy is like PauseNoRoom, for any other failure of the local copy.
+	PauseNoCopy PauseCause = "NoCopy"
+)
 
 const (
 	// ProbeHost is the host name for which a node's ingress answers 204 by itself.

@@ -113,6 +113,7 @@ var checks = []Check{
 	{Backups, "BackupFailed", alerting.Critical, atOnce},
 	{Backups, "BackupOverdue", alerting.Critical, atOnce},
 	{Backups, "BackupOld", alerting.Warning, atOnce},
+	{Backups, "BackupPauseLong", alerting.Warning, atOnce},
 	{Backups, "NoBackup", alerting.Warning, afterMaintenance},
 	{Backups, "VolumesNotBackedUp", alerting.Warning, afterMaintenance},
 

@@ -89,7 +89,7 @@ type Report struct {
 // Evaluate runs all checks. The report has no verdict until [Findings.Conclude].
 func Evaluate(f Facts) Report {
 	return runChecks(f, checkUnread, checkServers, checkNodes, checkTunnels, checkPorts, checkCertificates, checkClocks, checkWorkloads,
-		checkIngresses, checkServedIngresses, checkRouteErrors, checkDependencies, checkWorkflows, checkHolds, checkVolumes, checkUnexpectedData, checkBackups, checkAlerts)
+		checkIngresses, checkServedIngresses, checkRouteErrors, checkDependencies, checkWorkflows, checkHolds, checkVolumes, checkUnexpectedData, checkBackups, checkPauses, checkAlerts)
 }
 
 // CheckObjects runs only the checks of nodes and workloads, which apply to Kubernetes too.

@@ -45,6 +45,8 @@ type Header struct {
 	Name string `json:"name,omitempty"`
 	// Dump is set if the data is the output of a container's dump command.
 	Dump *Dump `json:"dump,omitempty"`
+	// Notice is a warning that the user should see before the data arrives.
+	Notice string `json:"notice,omitempty"`
 }
 
 // Dump says where a dump is restored.

@@ -114,9 +114,14 @@ func listContents(found *backup.Backup) *BackupContents {
 
 // applySection turns the error of an earlier section, a failed dump, into a warning.
 func (v *BackupVolume) applySection(position int, s backup.Section) {
-	if v.Warning = s.Warning; v.Error != "" && s.Error == "" && !s.Absent {
+	v.Warning = s.Warning
+	if v.Error != "" && s.Error == "" && !s.Absent {
 		v.Warning = v.Error + "; its files were copied instead"
+		if s.Warning != "" {
+			v.Warning += "; " + s.Warning
+		}
 	}
+
 	v.position, v.Bytes, v.PausedMillis, v.Error = position, s.Bytes, s.PausedMillis, s.Error
 	switch {
 	case s.Error != "":

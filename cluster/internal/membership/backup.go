@@ -21,7 +21,7 @@ func (m *Member) serveBackup(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Content-Type", "application/octet-stream")
 	header := backup.Header{Created: time.Now().UTC().Truncate(time.Second), Version: m.o.Version, Credentials: shared}
 	if state := m.o.Store.View(); r.URL.Query().Has("volumes") {
-		err = m.writeWithVolumes(r.Context(), w, header, state)
+		err = m.writeWithVolumes(r.Context(), flushingWriter{w}, header, state)
 	} else {
 		err = backup.Write(w, header, state)
 	}
@@ -29,6 +29,18 @@ func (m *Member) serveBackup(w http.ResponseWriter, r *http.Request) error {
 		m.o.Logger.Warn("send a backup", "error", err) // the client finds it truncated
 	}
 	return nil
+}
+
+// flushingWriter sends each write at once. A node can be silent for minutes while it copies a
+// volume, and the client must have the response's header and the node's notices by then.
+type flushingWriter struct{ to http.ResponseWriter }
+
+func (w flushingWriter) Write(b []byte) (int, error) {
+	n, err := w.to.Write(b)
+	if err != nil {
+		return n, err
+	}
+	return n, http.NewResponseController(w.to).Flush()
 }
 
 func (m *Member) writeWithVolumes(ctx context.Context, w io.Writer, header backup.Header, state store.Snapshot) error {

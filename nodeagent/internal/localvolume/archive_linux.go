@@ -3,30 +3,29 @@ package localvolume
 import (
 	"archive/tar"
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path"
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/writ-dev/writ/cluster/section"
 )
 
-// Containers control the content of volumes and dumps, so every path goes through
-// os.Root. containerd's extraction, which images use, would treat files named
-// .wh.* as deletions.
+// Containers control the content of volumes and dumps, so every path that is
+// unpacked goes through os.Root. containerd's extraction, which images use, would
+// treat files named .wh.* as deletions.
 
 const (
 	xattrRecord = "SCHILY.xattr."
 	bufferSize  = 256 << 10
-	// maxHoles bounds the zeros that a volume's sparse files make a copy read.
-	maxHoles = 64 << 30
 	// syncEvery keeps the last sync of a restore short.
 	syncEvery = 64 << 20
 )
@@ -36,116 +35,43 @@ func isPortableXattr(name string) bool {
 	return strings.HasPrefix(name, "user.") || strings.HasPrefix(name, "system.posix_acl_") || name == "security.capability"
 }
 
-type packer struct {
-	root   *os.Root
-	out    *tar.Writer
-	buffer []byte
-	// links has the first name of each inode with several.
-	links        map[uint64]string
-	bytes, holes int64
-	devices      int
-}
+// packTree writes a directory that does not change as a tar archive.
+func packTree(ctx context.Context, w io.Writer, dir string) (treeSummary, error) {
+	out, buffer := tar.NewWriter(w), make([]byte, bufferSize)
+	summary, err := walkTree(ctx, dir, false, func(e *entry, open opener) error {
+		if e.kind != tar.TypeReg {
+			return packEntry(out, e, nil, buffer)
+		}
 
-// packTree writes a directory as a tar archive. It omits sockets, and counts the
-// device nodes that it omits. size is the disk space that the files take.
-func packTree(w io.Writer, dir string) (size int64, devices int, _ error) {
-	root, err := os.OpenRoot(dir)
-	if err != nil {
-		return 0, 0, err
-	}
-	defer root.Close()
-	p := &packer{root: root, out: tar.NewWriter(w), buffer: make([]byte, bufferSize), links: map[uint64]string{}}
-	if err := p.pack("."); err != nil {
-		return 0, 0, err
-	}
-	return p.bytes, p.devices, p.out.Close()
-}
-
-func (p *packer) pack(name string) error {
-	info, err := p.root.Lstat(name)
-	if err != nil {
-		return err
-	}
-	stat := info.Sys().(*syscall.Stat_t)
-	h := &tar.Header{Name: name, Mode: int64(stat.Mode & 0o7777), Uid: int(stat.Uid), Gid: int(stat.Gid), ModTime: info.ModTime(), Format: tar.FormatPAX}
-	switch first, linked := p.links[stat.Ino]; {
-	case info.Mode()&fs.ModeSocket != 0:
-		return nil
-	case info.Mode()&fs.ModeDevice != 0:
-		p.devices++
-		return nil
-	case linked:
-		h.Typeflag, h.Linkname = tar.TypeLink, first
-	case info.Mode()&fs.ModeNamedPipe != 0:
-		h.Typeflag = tar.TypeFifo
-	case info.Mode()&fs.ModeSymlink != 0:
-		h.Typeflag = tar.TypeSymlink
-		if h.Linkname, err = p.root.Readlink(name); err != nil {
+		f, err := open()
+		if err != nil {
 			return err
 		}
-	default:
-		return p.packContent(h, info, stat)
+		defer f.Close()
+		return packEntry(out, e, f, buffer)
+	})
+	if err != nil {
+		return summary, err
 	}
-	return p.out.WriteHeader(h)
+	return summary, out.Close()
 }
 
-func (p *packer) packContent(h *tar.Header, info fs.FileInfo, stat *syscall.Stat_t) error {
-	f, err := p.root.OpenFile(h.Name, os.O_RDONLY|unix.O_NONBLOCK, 0)
-	if err != nil {
+// packEntry reads content only for a regular file.
+func packEntry(out *tar.Writer, e *entry, content io.Reader, buffer []byte) error {
+	h := &tar.Header{
+		Typeflag: e.kind, Name: e.name, Linkname: e.link, Format: tar.FormatPAX, PAXRecords: e.xattrs,
+		Mode: int64(e.mode), Uid: int(e.uid), Gid: int(e.gid), ModTime: time.Unix(e.version.modified.Unix()),
+	}
+	if e.kind != tar.TypeReg {
+		return out.WriteHeader(h)
+	}
+
+	h.Size = e.version.size
+	if err := out.WriteHeader(h); err != nil {
 		return err
 	}
-	defer f.Close()
-	if h.PAXRecords, err = p.readXattrs(f); err != nil {
-		return fmt.Errorf("read the attributes of %q: %w", h.Name, err)
-	}
-	p.bytes += stat.Blocks * 512
-	if info.IsDir() {
-		h.Typeflag = tar.TypeDir
-		names, err := f.Readdirnames(0)
-		if err = errors.Join(err, f.Close(), p.out.WriteHeader(h)); err != nil {
-			return err
-		}
-		slices.Sort(names)
-		for _, name := range names {
-			if err := p.pack(path.Join(h.Name, name)); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	if p.holes += max(0, stat.Size-stat.Blocks*512); p.holes > maxHoles {
-		return fmt.Errorf("its sparse files, such as %q, have more than %d GiB of holes; shrink or remove them", h.Name, maxHoles>>30)
-	}
-	if stat.Nlink > 1 {
-		p.links[stat.Ino] = h.Name
-	}
-	h.Typeflag, h.Size = tar.TypeReg, stat.Size
-	if err := p.out.WriteHeader(h); err != nil {
-		return err
-	}
-	_, err = io.CopyBuffer(p.out, io.LimitReader(f, h.Size), p.buffer)
+	_, err := io.CopyBuffer(out, io.LimitReader(content, h.Size), buffer)
 	return err
-}
-
-func (p *packer) readXattrs(f *os.File) (map[string]string, error) {
-	const maxXattr = 64 << 10
-	n, err := unix.Flistxattr(int(f.Fd()), p.buffer[:maxXattr])
-	if errors.Is(err, unix.ENOTSUP) || err == nil && n == 0 {
-		return nil, nil
-	} else if err != nil {
-		return nil, err
-	}
-	records := map[string]string{}
-	for name := range strings.SplitSeq(string(p.buffer[:n]), "\x00") {
-		if !isPortableXattr(name) {
-			continue
-		}
-		if n, err = unix.Fgetxattr(int(f.Fd()), name, p.buffer[:maxXattr]); err != nil {
-			return nil, err
-		}
-		records[xattrRecord+name] = string(p.buffer[:n])
-	}
-	return records, nil
 }
 
 // unpackTree extracts a tar archive into a directory that no container uses.

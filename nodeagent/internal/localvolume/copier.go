@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -39,11 +40,13 @@ type Copier struct {
 	host Host
 	// sending admits one backup at a time, so that no pod is paused twice.
 	sending chan struct{}
+	// settleTime is the setting of its spools.
+	settleTime time.Duration
 }
 
 // NewCopier must be called at most once.
 func (m *Manager) NewCopier(h Host) *Copier {
-	return &Copier{Manager: m, host: h, sending: make(chan struct{}, 1)}
+	return &Copier{Manager: m, host: h, sending: make(chan struct{}, 1), settleTime: defaultSettleTime}
 }
 
 // Register adds the routes below /volumes. The caller authorizes their requests.

@@ -73,7 +73,7 @@ func TestCopyKeepsEveryKindOfFile(t *testing.T) {
 	if testenv.IsRoot() {
 		check(t, os.Chown(at(long), 999, 70), os.Chmod(at(long), 0o755|fs.ModeSetuid), os.Lchown(at("absolute"), 5, 6))
 	}
-	stream := encodeVolume(nil, func(w io.Writer) error { _, _, err := packTree(w, from); return err })
+	stream := encodeVolume(nil, func(w io.Writer) error { _, err := packTree(t.Context(), w, from); return err })
 	check(t, receiveVolume(bytes.NewReader(stream), to))
 	if diff := cmp.Diff(describeTree(t, from), describeTree(t, to)); diff != "" {
 		t.Error(diff)
@@ -83,7 +83,7 @@ func TestCopyKeepsEveryKindOfFile(t *testing.T) {
 			t.Errorf("a stream cut at %d of %d bytes was accepted", n, len(stream))
 		}
 	}
-	failed := encodeVolume(nil, func(w io.Writer) error { _, _, _ = packTree(w, from); return errors.New("read error") })
+	failed := encodeVolume(nil, func(w io.Writer) error { _, _ = packTree(t.Context(), w, from); return errors.New("read error") })
 	if err := receiveVolume(bytes.NewReader(failed), t.TempDir()); fmt.Sprint(err) != "read error" {
 		t.Errorf("a copy that its sender gave up: %v", err)
 	}
@@ -201,7 +201,7 @@ func TestDumpsOfANamespaceShareTheirTime(t *testing.T) {
 
 func FuzzReceiveVolume(f *testing.F) {
 	var archive bytes.Buffer
-	_, _, err := packTree(&archive, f.TempDir())
+	_, err := packTree(f.Context(), &archive, f.TempDir())
 	check(f, err)
 	f.Add(archive.Bytes(), "data")
 	f.Fuzz(func(t *testing.T, content []byte, path string) {

@@ -115,16 +115,46 @@ func (c *Copier) sendDump(ctx context.Context, out *section.Writer, v *corev1.Pe
 	copyOwner(&d.Dump, dir)
 	return writeSection(out, section.Header{Name: v.Name, Dump: &d.Dump}, func(w io.Writer) (t section.Trailer, err error) {
 		size := c.host.Measure(ctx, dir)
-		start, own := time.Now(), time.Duration(size>>20)*dumpTimePerMiB
-		defer func() { spent[namespace] += max(0, time.Since(start)-own) }()
+		own := time.Duration(size>>20) * dumpTimePerMiB
 		limit := (max(0, dumpTime-spent[namespace]) + own).Round(time.Second)
-		ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than the %s that were left for it", limit))
-		defer cancel()
-		if t.Bytes, err = c.runDump(ctx, d, w, dumpSizeFactor*size+dumpSizeSlack); err != nil {
+
+		ctx, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
+		timed := startDumpTimer(w, limit, func() { cancel(fmt.Errorf("it took longer than the %s that were left for it", limit)) })
+		defer func() { spent[namespace] += max(0, timed.stop()-own) }()
+
+		if t.Bytes, err = c.runDump(ctx, d, timed, dumpSizeFactor*size+dumpSizeSlack); err != nil {
 			err = fmt.Errorf("the dump of %s failed: %w", d.where, err)
 		}
 		return t, err
 	})
+}
+
+// dumpTimer measures a dump without the time that its output waits for the destination.
+type dumpTimer struct {
+	to          io.Writer
+	timer       *time.Timer
+	limit, used time.Duration
+	started     time.Time
+}
+
+func startDumpTimer(to io.Writer, limit time.Duration, expire func()) *dumpTimer {
+	return &dumpTimer{to: to, timer: time.AfterFunc(limit, expire), limit: limit, started: time.Now()}
+}
+
+func (t *dumpTimer) Write(b []byte) (int, error) {
+	t.used = t.stop()
+	n, err := t.to.Write(b)
+
+	t.started = time.Now()
+	t.timer.Reset(t.limit - t.used)
+	return n, err
+}
+
+// stop returns the time that the dump has used.
+func (t *dumpTimer) stop() time.Duration {
+	t.timer.Stop()
+	return t.used + time.Since(t.started)
 }
 
 // runDump copies a dump's output to w and returns its size.

@@ -43,6 +43,8 @@ type Manager struct {
 	receiving sync.Mutex
 	// paused has the names of the volumes that no further pod may mount for now.
 	paused sync.Map
+	// pauses has a pauseState for each volume that this process has paused.
+	pauses sync.Map
 }
 
 // New returns a Manager that keeps volumes in dir, which it creates on first

@@ -77,6 +77,7 @@ func (m *Manager) removeVolume(v *corev1.PersistentVolume) error {
 		return err
 	}
 
+	m.forgetPause(v.Name)
 	if m.recordDir != "" {
 		_ = os.Remove(filepath.Join(m.recordDir, v.Name)) // One without a directory is never read.
 	}

@@ -17,24 +17,54 @@ import (
 	"github.com/writ-dev/writ/cluster/volume"
 )
 
-// stallTimeout ends a copy, and with it a pause, when the other side stops.
-const stallTimeout = 30 * time.Second
+// These limits end a transfer when the other side stops.
+const (
+	// stallTimeout applies while pods wait for the transfer.
+	stallTimeout = 30 * time.Second
+	// idleStallTimeout applies otherwise. It frees the spool and the node's backup slot.
+	idleStallTimeout = 10 * time.Minute
+)
 
-// deadlineWriter fails a write that takes stallTimeout.
-type deadlineWriter struct{ http.ResponseWriter }
+// deadlineWriter sends each write at once, and fails a write that takes too long.
+type deadlineWriter struct {
+	to      http.ResponseWriter
+	timeout time.Duration
+}
 
-func (w deadlineWriter) Write(b []byte) (int, error) {
-	control := http.NewResponseController(w.ResponseWriter)
-	_ = control.SetWriteDeadline(time.Now().Add(stallTimeout))
+func (w *deadlineWriter) Write(b []byte) (int, error) {
+	control := http.NewResponseController(w.to)
+	_ = control.SetWriteDeadline(time.Now().Add(w.timeout))
 	defer control.SetWriteDeadline(time.Time{})
-	return w.ResponseWriter.Write(b)
+
+	n, err := w.to.Write(b)
+	if err != nil {
+		return n, err
+	}
+	return n, control.Flush()
+}
+
+// response is the stream of sections that a node sends.
+type response struct {
+	*section.Writer
+	connection *deadlineWriter
+}
+
+func newResponse(w http.ResponseWriter) response {
+	connection := &deadlineWriter{to: w, timeout: idleStallTimeout}
+	return response{Writer: section.NewWriter(connection), connection: connection}
+}
+
+// shortenTimeout applies stallTimeout. Neither it nor restore may run during a write.
+func (r response) shortenTimeout() (restore func()) {
+	r.connection.timeout = stallTimeout
+	return func() { r.connection.timeout = idleStallTimeout }
 }
 
 // serveSend answers with a section for each volume that a parameter "name" has. A
 // failed dump is followed by a second section for its volume. With "unused", a volume
 // that a pod uses is an error.
 func (c *Copier) serveSend(w http.ResponseWriter, r *http.Request) {
-	ctx, out, unused := r.Context(), section.NewWriter(deadlineWriter{w}), r.URL.Query().Has("unused")
+	ctx, out, unused := r.Context(), newResponse(w), r.URL.Query().Has("unused")
 	_ = http.NewResponseController(w).Flush()
 	if !unused {
 		select {
@@ -57,14 +87,16 @@ func (c *Copier) serveSend(w http.ResponseWriter, r *http.Request) {
 		}
 		switch {
 		case err != nil || !hasData:
-			writeSection(out, section.Header{Name: name}, func(io.Writer) (section.Trailer, error) { return section.Trailer{Absent: true}, err })
-		case unused || !c.sendDump(ctx, out, v, pods, spent):
+			writeSection(out.Writer, section.Header{Name: name}, func(io.Writer) (section.Trailer, error) { return section.Trailer{Absent: true}, err })
+		case unused || !c.sendDump(ctx, out.Writer, v, pods, spent):
 			volumes = append(volumes, v)
+		default:
+			c.forgetPause(name)
 		}
 	}
 	for _, group := range volume.GroupByPods(volumes, pods) {
-		if out.Err() == nil {
-			c.sendPaused(ctx, out, group)
+		if out.Err() == nil && ctx.Err() == nil {
+			c.sendGroup(ctx, out, group)
 		}
 	}
 	_ = out.Close() // The reader notices a missing end.
@@ -82,45 +114,6 @@ func (c *Copier) findSource(ctx context.Context, name string) (v *corev1.Persist
 		return v, false, err
 	}
 	return v, true, prepareDir(dir, false)
-}
-
-// sendPaused copies volumes during one pause of all pods that can write to them.
-func (c *Copier) sendPaused(ctx context.Context, out *section.Writer, group []*corev1.PersistentVolume) {
-	for _, v := range group {
-		c.paused.Store(v.Name, true)
-		defer c.paused.Delete(v.Name)
-	}
-	start := time.Now()
-	// Listed again, now that no further pod can mount them.
-	pods, pauseErr := c.host.ListPods(ctx)
-	writers := listWriters(group, pods)
-	for _, p := range writers {
-		resume, err := c.host.Pause(ctx, p)
-		if err != nil {
-			pauseErr = fmt.Errorf("pause pod %s/%s: %w", p.Namespace, p.Name, err)
-			break
-		}
-		defer func() {
-			if err := resume(); err != nil {
-				c.env.WithDefaults().Logger.Error("resume pod", "pod", p.Namespace+"/"+p.Name, "error", err.Error())
-			}
-		}()
-	}
-	for _, v := range group {
-		writeSection(out, section.Header{Name: v.Name}, func(w io.Writer) (t section.Trailer, err error) {
-			if pauseErr != nil {
-				return t, pauseErr
-			}
-			var devices int
-			if t.Bytes, devices, err = packTree(w, filepath.Join(c.dir, v.Name)); devices > 0 {
-				t.Warning = fmt.Sprintf("%d device nodes were left out", devices)
-			}
-			if len(writers) > 0 {
-				t.PausedMillis, t.Pause = max(1, time.Since(start).Milliseconds()), group[0].Name
-			}
-			return t, err
-		})
-	}
 }
 
 // listWriters returns the pods that mount any of the volumes for writing.

@@ -23,8 +23,10 @@ continue meanwhile. FILE gets mode 0600, and replaces an earlier backup only aft
 been verified. In a directory, each backup is a new file.
 
 --volumes adds the volumes and the uploaded images. PostgreSQL, MySQL and Redis are dumped
-and keep serving; the pods of other volumes are paused during the copy. If a volume cannot
-be copied, the rest is saved under a name with "incomplete", and the exit code is 1.
+and keep serving; other volumes are copied on their node, and their pods are paused only for
+the last changes or, after a warning that the node has no room, for the whole transfer. If a
+volume cannot be copied, the rest is saved under a name with "incomplete", and the exit code
+is 1.
 
 The file gives full control of the cluster. Encrypt it with a key from 'writ key new'.
 

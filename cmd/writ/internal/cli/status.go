@@ -44,7 +44,8 @@ On Writ's cluster, each other check is also an alert. Those with a * are critica
                 ScheduleOverdue, HeldAfterRestore
   volumes       VolumeMoveFailed, VolumeMoving, VolumeStaleCopies, VolumeNodeMissing*,
                 VolumeDataMissing*, VolumeDataUnexpected
-  backups       BackupFailed*, BackupOverdue*, BackupOld, NoBackup, VolumesNotBackedUp
+  backups       BackupFailed*, BackupOverdue*, BackupOld, NoBackup, VolumesNotBackedUp,
+                BackupPauseLong
   alerts        CheckUnknown
 
 The full report needs cluster-admin in all namespaces. In JSON, see healthy, unchecked and

@@ -181,7 +181,7 @@ func (j *job) save(ctx context.Context) (info server.BackupInfo, err error) {
 
 	request := saveRequest{open: j.client.OpenBackup, keyFile: j.KeyFile, withVolumes: j.Volumes}
 	if j.Volumes {
-		request.open = j.client.OpenBackupWithVolumes
+		request.open = printNotices(j.ui, j.client.OpenBackupWithVolumes)
 	}
 
 	if request.paths, err = j.choosePaths(ctx); err != nil {
