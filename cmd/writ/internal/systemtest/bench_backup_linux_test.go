@@ -64,6 +64,59 @@ func BenchmarkVolumeBackup(b *testing.B) {
 	}
 }
 
+// BenchmarkVolumeBackupPause backs up 1 GB in 10,000 files, which are pieces of copies of
+// writ, while a pod changes 100 of them twice a second. It reports the pause as a share
+// of the backup's time, and the pause when the client's link carries 50 Mbit/s.
+func BenchmarkVolumeBackupPause(b *testing.B) {
+	if !enterContainerdLab(b) {
+		return
+	}
+	c := newLabCluster(b)
+	c.startServer(labAddress)
+	c.joinNodes("n1")
+	c.startLedger()
+	c.run("writ key new key")
+
+	const fill = `mkdir "$1"; while cat "$2"; do :; done | head -c 1000000000 | split -a 4 -b 100000 - "$1/"; sync`
+	if out, err := c.try(machine{}, "sh", "-ec", fill, "sh", filepath.Join(c.findLedgerDir(), "files"), filepath.Join(harness.BinDir, "writ")); err != nil {
+		b.Fatalf("fill the volume: %v\n%s", err, out)
+	}
+	c.start("rewrite", machine{}, "kubectl", "exec", "app-0", "--", "ledger", "rewrite")
+
+	backUp := func() (pause, total time.Duration) {
+		start := time.Now()
+		out := c.run("writ backup own.backup --volumes --key-file key")
+		total = time.Since(start)
+
+		_, rest, _ := strings.Cut(out, "with its pods paused for ")
+		length, _, _ := strings.Cut(rest, "\n")
+		pause, err := time.ParseDuration(length)
+		must(b, err)
+		b.Logf("paused for %s of %s", pause, total)
+		return pause, total
+	}
+
+	var shares, pauses []float64
+	for range 5 {
+		pause, total := backUp()
+		shares = append(shares, 100*pause.Seconds()/total.Seconds())
+		pauses = append(pauses, float64(pause.Milliseconds()))
+	}
+	slices.Sort(shares)
+	slices.Sort(pauses)
+	b.ReportMetric(shares[len(shares)/2], "pause-%")
+	b.ReportMetric(pauses[len(pauses)/2], "pause-ms")
+
+	// The client reaches the server over the loopback device of the lab's namespace.
+	c.run("tc qdisc add dev lo root tbf rate 50mbit burst 256k latency 50ms")
+	pause, _ := backUp()
+	b.ReportMetric(float64(pause.Milliseconds()), "throttled-pause-ms")
+
+	if c.run("head -c 26 "+filepath.Join(c.findLedgerDir(), "files/aaaa")) == c.run("head -c 26 "+filepath.Join(harness.BinDir, "writ")) {
+		b.Error("the pod has changed no file")
+	}
+}
+
 // BenchmarkVolumeBackupToS3 reports the peak memory of each process while a volume with
 // 1 GB of random data is backed up to SeaweedFS, and checks that it can be restored.
 func BenchmarkVolumeBackupToS3(b *testing.B) {

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -28,6 +27,18 @@ func (l *lab) mountSmallDisk(name string) {
 	l.t.Cleanup(func() { must(l.t, unix.Unmount(dir, unix.MNT_DETACH)) })
 }
 
+// startLedger starts the pod app-0, which writes to two volumes without end.
+func (c *labCluster) startLedger() {
+	c.runOnPath("testdata/nodes/ledger", "writ", "image", "build", "-t=ledger:1")
+	c.runOnPath("testdata/nodes/ledger.yaml", "kubectl", "create", "-f")
+	c.run("kubectl rollout status --timeout=3m statefulset app")
+}
+
+// findLedgerDir returns the directory on node n1 that app-0 mounts at /a.
+func (c *labCluster) findLedgerDir() string {
+	return filepath.Join(c.dir, "n1/persistent-volumes", c.run("kubectl get pvc a-app-0 -o jsonpath={.spec.volumeName}"))
+}
+
 func TestContainerdVolumeFaults(t *testing.T) {
 	testenv.RequireSuite(t, "system")
 	if !enterContainerdLab(t) {
@@ -36,14 +47,10 @@ func TestContainerdVolumeFaults(t *testing.T) {
 	c := newLabCluster(t)
 	server := c.startServer(labAddress)
 	c.joinNodes("n1")
-	c.runOnPath("testdata/nodes/ledger", "writ", "image", "build", "-t=ledger:1")
-	c.runOnPath("testdata/nodes/ledger.yaml", "kubectl", "create", "-f")
-	c.run("kubectl rollout status --timeout=3m statefulset app")
+	c.startLedger()
 	c.run("kubectl exec app-0 -- ledger fill 8")
 	c.run("writ key new key")
 	c.run("writ backup good --volumes --key-file key")
-	const container = "kubectl get pod app-0 -o jsonpath={..containerID}{..restartCount}"
-	before := c.run(container)
 
 	c.mountSmallDisk("n2/persistent-volumes")
 	c.mountSmallDisk("small")
@@ -53,36 +60,8 @@ func TestContainerdVolumeFaults(t *testing.T) {
 	c.expectFailure("free disk space there, or choose another node", "writ drain n1 --move-volumes-to n2")
 	c.await(`^$`, "find small n2/persistent-volumes -mindepth 1")
 
-	// A pause ends with the client, and with the restart of a killed agent.
-	dir := filepath.Join(c.dir, "n1/persistent-volumes", c.run("kubectl get pvc a-app-0 -o jsonpath={.spec.volumeName}"))
+	dir := c.findLedgerDir()
 	c.run("truncate -s 60G " + filepath.Join(dir, "sparse"))
-	awaitWrites := func(want bool, quiet time.Duration) {
-		t.Helper()
-		for start, size := time.Now(), "none"; ; time.Sleep(quiet) {
-			last := size
-			if size = c.run("stat -c %s " + filepath.Join(dir, "log")); last != "none" && (size != last) == want {
-				return
-			}
-			if time.Since(start) > time.Minute {
-				t.Fatalf("the pod writes: %t, want %t", !want, want)
-			}
-		}
-	}
-	for _, killAgent := range []bool{false, true} {
-		backup := c.start("backup", machine{}, "writ", "backup", "slow", "--volumes", "--key-file=key")
-		awaitWrites(false, 1500*time.Millisecond)
-		if killAgent {
-			stopProcess(c.agents["n1"], syscall.SIGKILL)
-			c.startAgent("n1")
-			c.await("incomplete:\n.*interrupted", "cat backup.log")
-		}
-		stopProcess(backup, syscall.SIGKILL)
-		awaitWrites(true, 50*time.Millisecond)
-	}
-	c.await("fill=8", "kubectl exec app-0 -- ledger show")
-	if after := c.run(container); after != before {
-		t.Errorf("the container changed from %s to %s", before, after)
-	}
 
 	// A cancelled move ends its copy, which keeps the pod from starting.
 	c.joinNodes("n3")

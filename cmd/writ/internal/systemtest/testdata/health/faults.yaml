@@ -141,6 +141,19 @@ volumes:
     subject: backup
     cause: ['! writ backup backups/ --volumes --key-file key']
     repair: ['mv n2/lost n2/persistent-volumes/$(cat b)', writ backup backups/ --volumes --key-file key]
+  # The volume takes over half of the disk, and the client stalls after the warning.
+- - code: BackupPauseLong
+    subject: claim default/b
+    text: no room for a local copy
+    cause:
+    - |
+      mount -o remount,size=1500m n2
+      head -c 64M /dev/urandom >n2/persistent-volumes/$(cat b)/large
+      fallocate -l 750M n2/persistent-volumes/$(cat b)/large
+      writ backup backups/ --volumes --key-file key >pause.log 2>&1 &
+      timeout 60 sh -c 'until grep -q "default/b: .* no room" pause.log; do sleep 0.01; done'
+      kill -STOP $!; sleep 12; kill -CONT $!; wait $!
+    repair: ['rm n2/persistent-volumes/$(cat b)/large', 'mount -o remount,size=8g n2', writ backup backups/ --volumes --key-file key]
 - - code: VolumeDataUnexpected
     subject: claim default/b
     text: node n1 has a copy

@@ -1,6 +1,7 @@
 // Command ledger appends a byte to /a/log and then to /b/log, without end. With "show"
 // it prints whether the two agree, and how long they are. With "fill" it writes the
-// number of MiB that follows to /a/fill.
+// number of MiB that follows to /a/fill. With "rewrite" it keeps changing every
+// hundredth file in /a/files.
 package main
 
 import (
@@ -9,6 +10,7 @@ import (
 	"io"
 	"log"
 	"os"
+	"path/filepath"
 	"strconv"
 	"time"
 )
@@ -24,6 +26,8 @@ func main() {
 		if _, err := io.CopyN(open("/a/fill"), rand.Reader, n<<20); err != nil {
 			log.Fatal(err)
 		}
+	case "rewrite":
+		rewriteFiles()
 	case "run":
 		if err := a.Truncate(size(b)); err != nil {
 			log.Fatal(err)
@@ -34,6 +38,26 @@ func main() {
 					log.Fatal(err)
 				}
 			}
+		}
+	}
+}
+
+func rewriteFiles() {
+	names, err := filepath.Glob("/a/files/*")
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	for ; ; time.Sleep(500 * time.Millisecond) {
+		for i := 0; i < len(names); i += 100 {
+			f, err := os.OpenFile(names[i], os.O_WRONLY, 0)
+			if err != nil {
+				log.Fatal(err)
+			}
+			if _, err := f.WriteString(rand.Text()); err != nil {
+				log.Fatal(err)
+			}
+			f.Close()
 		}
 	}
 }
