@@ -48,6 +48,9 @@ func packTree(ctx context.Context, w io.Writer, dir string) (treeSummary, error)
 			return err
 		}
 		defer f.Close()
+
+		// A large file must not outlast the context.
+		defer context.AfterFunc(ctx, func() { f.Close() })()
 		return packEntry(out, e, f, buffer)
 	})
 	if err != nil {

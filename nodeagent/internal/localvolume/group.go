@@ -18,7 +18,8 @@ import (
 
 // sendGroup sends volumes that share pods, as they were at one moment.
 func (c *Copier) sendGroup(ctx context.Context, out response, group []*corev1.PersistentVolume) {
-	if c.sendIfUnused(ctx, out, group) {
+	group = c.sendWhileUnused(ctx, out, group)
+	if len(group) == 0 {
 		return
 	}
 
@@ -30,34 +31,6 @@ func (c *Copier) sendGroup(ctx context.Context, out response, group []*corev1.Pe
 	default:
 		sendFailure(out, group, err)
 	}
-}
-
-// sendIfUnused reports whether the volumes have no writers, and if so sends them directly.
-func (c *Copier) sendIfUnused(ctx context.Context, out response, group []*corev1.PersistentVolume) bool {
-	isUnused := func() bool {
-		pods, err := c.host.ListPods(ctx)
-		return err == nil && len(listWriters(group, pods)) == 0
-	}
-	if !isUnused() {
-		return false
-	}
-
-	defer c.blockMounts(group)()
-	if !isUnused() { // A pod has started meanwhile.
-		return false
-	}
-
-	defer out.shortenTimeout()()
-	for _, v := range group {
-		isSent := writeSection(out.Writer, section.Header{Name: v.Name}, func(w io.Writer) (section.Trailer, error) {
-			summary, err := packTree(ctx, w, filepath.Join(c.dir, v.Name))
-			return newTrailer(summary, ""), err
-		})
-		if isSent {
-			c.forgetPause(v.Name)
-		}
-	}
-	return true
 }
 
 // sendSpooled copies the volumes locally, pauses their pods for the last changes, and sends

@@ -169,6 +169,23 @@ func TestPauseIsReportedUntilABackupNeedsNone(t *testing.T) {
 	}
 }
 
+func TestPodThatStartsDoesNotWaitForTheDestination(t *testing.T) {
+	n := newTestNode(t)
+	listRunning := n.copier.host.ListPods
+	n.copier.host.ListPods = func(context.Context) ([]*corev1.Pod, error) { return nil, nil }
+	n.onWrite = func() {
+		n.onWrite, n.copier.host.ListPods = nil, listRunning
+		if err := n.copier.admitMount("v"); err != nil {
+			t.Error(err)
+		}
+	}
+
+	_, trailer := n.backUp(t.Context(), t)
+	if !bytes.Contains(n.sentBeforePause, []byte(errPodStarted.Error())) || trailer.Error != "" || trailer.PausedMillis == 0 {
+		t.Errorf("the first section was not replaced by a copy with a pause: %+v", trailer)
+	}
+}
+
 func TestLostClientEndsThePause(t *testing.T) {
 	n := newTestNode(t)
 	ctx, cancel := context.WithCancel(t.Context())

@@ -43,6 +43,8 @@ type Manager struct {
 	receiving sync.Mutex
 	// paused has the names of the volumes that no further pod may mount for now.
 	paused sync.Map
+	// onMount has a func() for each volume that a backup reads while it has no writers.
+	onMount sync.Map
 	// pauses has a pauseState for each volume that this process has paused.
 	pauses sync.Map
 }
@@ -117,8 +119,8 @@ func (m *Manager) findVolume(ctx context.Context, c *corev1.PersistentVolumeClai
 	if target := volume.MoveTarget(v); target != "" && target != m.node {
 		return nil, fmt.Errorf("PersistentVolume %q is moving to node %q", v.Name, target)
 	}
-	if _, paused := m.paused.Load(v.Name); paused {
-		return nil, fmt.Errorf("PersistentVolume %q is being backed up or copied; the pod starts afterwards", v.Name)
+	if err := m.admitMount(v.Name); err != nil {
+		return nil, err
 	}
 	return v, nil
 }

@@ -49,6 +49,18 @@ func (m *Manager) blockMounts(group []*corev1.PersistentVolume) (allow func()) {
 	}
 }
 
+// admitMount must succeed before a pod mounts a volume.
+func (m *Manager) admitMount(name string) error {
+	if _, paused := m.paused.Load(name); paused {
+		return fmt.Errorf("PersistentVolume %q is being backed up or copied; the pod starts afterwards", name)
+	}
+
+	if notify, ok := m.onMount.Load(name); ok {
+		notify.(func())()
+	}
+	return nil
+}
+
 // pauseWriters pauses all pods that can write to the volumes, or none.
 func (c *Copier) pauseWriters(ctx context.Context, group []*corev1.PersistentVolume, cause api.PauseCause) (*pause, error) {
 	p := &pause{manager: c.Manager, group: group, cause: cause, start: time.Now(), allowMounts: c.blockMounts(group)}

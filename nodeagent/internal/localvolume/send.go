@@ -82,8 +82,8 @@ func (c *Copier) serveSend(w http.ResponseWriter, r *http.Request) {
 	spent := map[string]time.Duration{}
 	for _, name := range r.URL.Query()["name"] {
 		v, hasData, err := c.findSource(ctx, name)
-		if err == nil && unused && len(listWriters([]*corev1.PersistentVolume{v}, pods)) > 0 {
-			err = fmt.Errorf("a pod still uses it on node %s", c.node)
+		if err == nil && unused {
+			err = c.checkUnused([]*corev1.PersistentVolume{v}, pods)
 		}
 		switch {
 		case err != nil || !hasData:
@@ -95,7 +95,11 @@ func (c *Copier) serveSend(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	for _, group := range volume.GroupByPods(volumes, pods) {
-		if out.Err() == nil && ctx.Err() == nil {
+		switch {
+		case out.Err() != nil || ctx.Err() != nil:
+		case unused:
+			c.sendForMove(ctx, out, group)
+		default:
 			c.sendGroup(ctx, out, group)
 		}
 	}
