@@ -188,6 +188,12 @@ stored:
     text: auth-url
     cause: [kubectl create service clusterip old --tcp 80, '@unvalidated ingress.json']
     repair: [kubectl annotate ingress old writ.dev/ignore-annotations=nginx.ingress.kubernetes.io/auth-url]
+  # The CronJob is years old, and has missed the deadline of every run.
+- - code: ScheduleOverdue
+    subject: CronJob default/missed
+    text: none has succeeded yet
+    cause: ['@unvalidated cronjob.json']
+    repair: [kubectl delete cronjob missed]
 
 workloads:
 - - code: ImagePull
@@ -225,15 +231,6 @@ workloads:
     subject: Workflow default/report
     cause: ['writ apply "$FILES/workflow" --yes']
     repair: [writ delete workflow --yes]
-  # The run never ends, and its record says that it began long ago.
-  - code: ScheduleOverdue
-    subject: Workflow default/endless
-    text: has not ended
-    cause:
-    - writ apply "$FILES/endless" --yes
-    - kubectl wait workflow endless --for 'jsonpath={.status.runs[0].phase}=Running' --timeout 1m
-    - kubectl patch workflow endless --subresource status --type merge -p '{"status":{"scheduledUntil":"2020-01-01T00:00:00Z"}}'
-    repair: [writ delete endless --yes]
   - code: HeldAfterRestore
     subject: Job default/held
     text: kubectl delete job held
