@@ -39,6 +39,13 @@ func (a *Agents) WriteVolume(ctx context.Context, node, name string, stream io.R
 	return closeBody(a.sendForVolume(ctx, a.slow, node, request{method: http.MethodPut, path: "/volumes/" + name, body: stream}))
 }
 
+// ReplaceVolume replaces a volume's data by a stream of one section, and restarts its pods.
+// The present data goes to the volume kept.
+func (a *Agents) ReplaceVolume(ctx context.Context, node, name, kept string, stream io.Reader) error {
+	r := request{method: http.MethodPut, path: "/volumes/" + name + "/replace", query: url.Values{"keep": {kept}}, body: stream}
+	return closeBody(a.sendForVolume(ctx, a.slow, node, r))
+}
+
 // DeleteStaleVolume deletes a copy that volume.StaleAnnotation lists.
 func (a *Agents) DeleteStaleVolume(ctx context.Context, node, name string) error {
 	return closeBody(a.sendForVolume(ctx, a.slow, node, request{method: http.MethodDelete, path: "/volumes/" + name}))

@@ -8,7 +8,8 @@ import (
 )
 
 // PathVolumes, followed by the name of a PersistentVolume, serves its [VolumeState]
-// for a GET. A PUT of one volume section of a backup restores its missing data.
+// for a GET. A PUT of one volume section of a backup restores its missing data. A PUT
+// to NAME/replace?keep=CLAIM replaces its data, and keeps the present data as a new claim.
 const PathVolumes = "/writ/v1/volumes/"
 
 // VolumeState describes the directory of a volume on its node.
@@ -20,6 +21,10 @@ type VolumeState struct {
 	// FreeBytes is how much more the node can store before it comes under disk
 	// pressure.
 	FreeBytes int64 `json:"freeBytes"`
+	// CanReplace reports whether both the server and the node's agent can replace the data.
+	CanReplace bool `json:"canReplace,omitempty"`
+	// IsAwaited reports whether a running replacement may still move data to this volume.
+	IsAwaited bool `json:"isAwaited,omitempty"`
 }
 
 // VolumeRecord is what a node remembers of one of its volumes, so that the claim can be

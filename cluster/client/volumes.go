@@ -26,8 +26,19 @@ func (c *Client) ReadVolumeState(ctx context.Context, name string) (state api.Vo
 // section that write produces. write is called once, and returns before RestoreVolume
 // does. The request is not retried.
 func (c *Client) RestoreVolume(ctx context.Context, name string, write func(io.Writer) error) error {
+	return c.sendVolume(ctx, request{method: http.MethodPut, path: api.PathVolumes + url.PathEscape(name)}, write)
+}
+
+// ReplaceVolume is like [Client.RestoreVolume] for a volume that has data. That data becomes
+// the new claim keptClaim, and the volume's pods are deleted so that their controllers create
+// them again. [api.VolumeState.CanReplace] tells whether the cluster supports it.
+func (c *Client) ReplaceVolume(ctx context.Context, name, keptClaim string, write func(io.Writer) error) error {
+	r := request{method: http.MethodPut, path: api.PathVolumes + url.PathEscape(name) + "/replace", query: url.Values{"keep": {keptClaim}}}
+	return c.sendVolume(ctx, r, write)
+}
+
+func (c *Client) sendVolume(ctx context.Context, r request, write func(io.Writer) error) error {
 	written := make(chan error, 1)
-	r := request{method: http.MethodPut, path: api.PathVolumes + url.PathEscape(name)}
 	body, w := io.Pipe()
 	go func() {
 		err := write(w)

@@ -49,6 +49,8 @@ func (t *tx) provisionAll(outs []outcome, errs []error) {
 			isProvisioned[o.key] = !t.asks(o, api.ServiceInstanceKind).IsZero()
 		case api.DependencyKind.Key(o.key.Namespace, o.key.Name):
 			errs[i] = t.provisionTarget(&outs[i], isProvisioned)
+		case api.Namespace.Key("", o.key.Name):
+			errs[i] = t.followOrigin(&outs[i])
 		}
 		outs[i].warnings = append(outs[i].warnings, t.keptSizes...)
 	}

@@ -26,8 +26,8 @@ const (
 	StaleAnnotation = "writ.dev/stale-copies"
 )
 
-// SourceAnnotation is on a volume that a restore has created, and names the claim and
-// the backup. The same command can then finish an interrupted restore.
+// SourceAnnotation is on a volume that a restore has created or filled, and names the claim
+// and the backup. The same command can then finish an interrupted restore.
 const SourceAnnotation = "writ.dev/restored-from"
 
 // IsAnnotation reports whether key is one of this package's annotations of a PersistentVolume.

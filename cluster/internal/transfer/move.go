@@ -46,7 +46,8 @@ type mover struct {
 	env controller.Env
 }
 
-// NewMover returns the controller that moves volumes and deletes their stale copies.
+// NewMover returns the controller that moves volumes, and deletes their stale copies and the
+// claims that failed replacements have left empty.
 func (t Volumes) NewMover(env controller.Env) (*controller.Controller, error) {
 	return controller.New(controller.Options{
 		Name: component, Env: env, Reconciler: &mover{t, env.WithDefaults()},
@@ -57,6 +58,8 @@ func (t Volumes) NewMover(env controller.Env) (*controller.Controller, error) {
 				return []object.Key{arrivalKey}
 			} else if annotations[volume.StaleAnnotation] != "" {
 				return []object.Key{staleKey}
+			} else if annotations[volume.AwaitsAnnotation] != "" {
+				return []object.Key{keptKey}
 			}
 			return nil
 		}}},
@@ -71,6 +74,9 @@ func (m *mover) Reconcile(ctx context.Context, key object.Key) (controller.Resul
 	}
 	if key == staleKey {
 		return m.deleteStaleCopies(ctx, all), nil
+	}
+	if key == keptKey {
+		return m.settleKeptVolumes(ctx, all), nil
 	}
 	if key == arrivalKey {
 		return m.observeArrivals(ctx, all)

@@ -32,6 +32,7 @@ func (t Volumes) Routes() []apiserver.Route {
 	return []apiserver.Route{
 		{Pattern: "GET " + api.PathVolumes + "{name}", Serve: t.serveState, AdminOnly: true},
 		{Pattern: "PUT " + api.PathVolumes + "{name}", Serve: t.serveRestore, AdminOnly: true},
+		{Pattern: "PUT " + api.PathVolumes + "{name}/replace", Serve: t.serveReplace, AdminOnly: true},
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -34,7 +35,7 @@ type Host struct {
 	ReadSpareBytes func(dir string) (int64, error)
 }
 
-// Copier sends and receives volumes for the API server. It never replaces data.
+// Copier sends and receives volumes for the API server. It never overwrites data.
 type Copier struct {
 	*Manager
 	host Host
@@ -42,6 +43,8 @@ type Copier struct {
 	sending chan struct{}
 	// settleTime is the setting of its spools.
 	settleTime time.Duration
+	// awaited has the names of the volumes to which a running replacement may still move data.
+	awaited sync.Map
 }
 
 // NewCopier must be called at most once.
@@ -52,11 +55,14 @@ func (m *Manager) NewCopier(h Host) *Copier {
 // Register adds the routes below /volumes. The caller authorizes their requests.
 func (c *Copier) Register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /volumes", c.serveSend)
-	for method, serve := range map[string]func(http.ResponseWriter, *http.Request, *corev1.PersistentVolume) error{
-		http.MethodGet: c.serveState, http.MethodPut: c.serveReceive, http.MethodDelete: c.serveDeleteStale,
+	for pattern, serve := range map[string]func(http.ResponseWriter, *http.Request, *corev1.PersistentVolume) error{
+		"GET /volumes/{name}":         c.serveState,
+		"PUT /volumes/{name}":         c.serveReceive,
+		"PUT /volumes/{name}/replace": c.serveReplace,
+		"DELETE /volumes/{name}":      c.serveDeleteStale,
 	} {
 		// It never answers 404, by which the server recognizes an older agent.
-		mux.HandleFunc(method+" /volumes/{name}", func(w http.ResponseWriter, r *http.Request) {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			v, err := c.getVolume(r.Context(), r.PathValue("name"))
 			if err == nil {
 				err = serve(w, r, v)
@@ -79,13 +85,16 @@ func (c *Copier) serveState(w http.ResponseWriter, r *http.Request, v *corev1.Pe
 	if err := atomicfile.MkdirAll(c.dir, atomicfile.Options{Mode: 0o700}); err != nil {
 		return err
 	}
+	_, isAwaited := c.awaited.Load(v.Name) // This comes first, so that data cannot arrive unnoticed.
 	dir := filepath.Join(c.dir, v.Name)
 	exists, err := hasEntry(dir)
 	spare, spareErr := c.host.ReadSpareBytes(c.dir)
 	if err := errors.Join(err, spareErr); err != nil {
 		return err
 	}
-	return json.NewEncoder(w).Encode(api.VolumeState{Exists: exists, Bytes: c.host.Measure(r.Context(), dir), FreeBytes: max(0, spare)})
+	return json.NewEncoder(w).Encode(api.VolumeState{
+		Exists: exists, Bytes: c.host.Measure(r.Context(), dir), FreeBytes: max(0, spare), CanReplace: true, IsAwaited: isAwaited,
+	})
 }
 
 func hasEntry(path string) (bool, error) {

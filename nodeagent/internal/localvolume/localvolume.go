@@ -57,6 +57,7 @@ func New(client api.Client, node, dir string, log *slog.Logger) *Manager {
 
 // Run reclaims released volumes and reports a full disk until ctx ends.
 func (m *Manager) Run(ctx context.Context) error {
+	m.recoverSwaps()
 	m.removeStaging()
 	c, err := controller.New(controller.Options{
 		Name: component, Env: m.env, Watches: []controller.Watch{{Kind: api.PersistentVolume}}, Reconciler: controller.Func(m.reconcile),

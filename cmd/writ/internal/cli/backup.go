@@ -108,11 +108,18 @@ cluster, run 'writ server --data DIR', and join the others with empty directorie
 is unchanged, so kubeconfigs and node identities stay valid.
 
 --volumes gives a running cluster's nodes the volumes that they lack, and --claim one of
-them. With --as, the data goes to a new claim. Existing data is never replaced. If another
-node has a copy that may be newer, choose between it and the backup with --prefer.
+them. With --as, the data goes to a new claim. If another node has a copy that may be
+newer, choose between it and the backup with --prefer.
 
 --namespace restores one namespace with its volumes into a running cluster, and --object
 single objects. Both show a plan and ask first, and delete nothing.
+
+A claim that has data keeps it. If that data does not continue the backup's, as after the
+claim was deleted and created again, the backup's data is left out. Whenever data is left
+out, the rest is restored and the exit code is 1, also with --dry-run.
+
+--replace gives the selected claims the backup's data, and restarts their pods. The present
+data of each becomes a new claim, NAME-replaced-TIME. It shows a plan and asks first.
 
 Workflow runs, Jobs and canaries that were unfinished in the backup are held until you
 resume or abandon them, and schedules do not catch up.
@@ -122,12 +129,19 @@ belong to the owner of that directory, or of its parent if it is new.`,
 		Example: `  writ restore cluster.backup --key-file backup.key --data data --new-nodes
   writ restore cluster.backup --key-file backup.key --volumes
   writ restore cluster.backup --key-file backup.key --claim shop/api-db --as api-old
+  writ restore cluster.backup --key-file backup.key -n shop --replace
   writ restore cluster.backup --key-file backup.key -n shop --object secret/pay`, Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.Path = args[0]
 			o.PlanOutput = a.out
 			if output != "" {
 				o.PlanOutput = a.err
+			}
+
+			for _, name := range []string{"kubeconfig", "context"} {
+				if flag := cmd.Flag(name); flag != nil && flag.Changed {
+					o.ClusterFlags = append(o.ClusterFlags, "--"+name, flag.Value.String())
+				}
 			}
 
 			result, err := backups.Restore(cmd.Context(), a.ui, func() (*client.Client, error) { return a.connectToWrit(cmd, nil) }, o)
@@ -152,8 +166,9 @@ belong to the owner of that directory, or of its parent if it is new.`,
 	f.StringVar(&o.Node, "node", "", "the node for new claims, and for volumes whose Node was deleted")
 	f.StringVarP(&o.Namespace, "namespace", "n", "", "restore this namespace, or look for --object in it")
 	f.StringSliceVar(&o.Objects, "object", nil, "restore the object `KIND/NAME` (repeatable)")
-	f.BoolVar(&o.DryRun, "dry-run", false, "with --namespace or --object: only show the plan")
-	f.BoolVarP(&o.Yes, "yes", "y", false, "with --namespace or --object: do not ask for confirmation")
+	f.BoolVar(&o.Replace, "replace", false, "with --claim, --namespace or --object: replace the data of claims, and keep their present data as new claims")
+	f.BoolVar(&o.DryRun, "dry-run", false, "with --namespace, --object or --replace: only show the plan")
+	f.BoolVarP(&o.Yes, "yes", "y", false, "with --namespace, --object or --replace: do not ask for confirmation")
 	f.StringVar(&o.Prefer, "prefer", "", "what to use if a node has data that the cluster does not expect there: node or backup")
 	a.outputFlag(cmd, &output)
 	return cmd

@@ -49,7 +49,7 @@ func TestShop(t *testing.T) {
 
 	for _, c := range []struct{ name, script, uid string }{
 		{"root", "shop", "0"}, {"rootless", "shop", "65534"}, {"unconfigured", "no_subordinate_ids", "1"}, {"api", "incluster", "0"},
-		{"production", "production", "0"}, {"copies", "copies", "0"},
+		{"production", "production", "0"}, {"copies", "copies", "0"}, {"restore", "restore", "0"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if slices.Contains([]string{"root", "production", "copies"}, c.name) { // the rootless run covers the same real parts

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/object"
@@ -61,23 +61,82 @@ func (r *restorer) restoreObjects(ctx context.Context, file server.BackupSource)
 		plan.Warnings = append(plan.Warnings, "the backup is of another cluster, so the values that Blueprints generate are new, and may not open restored data")
 	}
 
+	volumes := r.selectSavedVolumes(items)
+	forecasts := r.forecastClaims(ctx, plan, volumes)
 	r.result.Plan = plan
-	if err := r.confirmPlan(plan, images); err != nil || r.o.DryRun {
+	plan.Warnings = append(plan.Warnings, r.listReplacementWarnings(ctx, forecasts)...)
+
+	if err := r.confirmPlan(plan, images, forecasts); err != nil {
 		return err
 	}
+	if r.o.DryRun {
+		for _, f := range forecasts {
+			r.recordOutcome(f.VolumeOutcome)
+		}
+		return nil
+	}
+
 	if err := r.uploadImages(ctx, file, images); err != nil {
 		return err
+	}
+
+	// The plan may start pods, which must not find an empty volume.
+	for _, f := range forecasts {
+		if f.Outcome == Restored && f.live.claim != nil {
+			_ = r.prepareVolume(ctx, f.saved, f.live) // restoreVolume tries again, and reports a failure.
+		}
 	}
 	if err := plan.Commit(ctx, r.client); err != nil {
 		return err
 	}
 	r.result.Committed = true
 
-	err = r.fillClaims(ctx, file, items)
-	if ctx.Err() != nil {
-		r.ui.Warnf("pods wait for the volumes that are not restored yet; run the command again")
+	r.restoreVolumes(ctx, file, volumes)
+	return nil
+}
+
+// selectSavedVolumes returns the volumes of the claims among items.
+func (r *restorer) selectSavedVolumes(items []restoreplan.Item) (volumes []server.BackupVolume) {
+	for _, item := range items {
+		if saved, hasVolume := r.findSavedVolume(item.Saved.Key()); hasVolume && api.PersistentVolumeClaim.Is(item.Saved) {
+			volumes = append(volumes, saved)
+		}
 	}
-	return err
+	return volumes
+}
+
+// forecastClaims decides the outcomes of the selectable volumes, and shows them in the plan.
+func (r *restorer) forecastClaims(ctx context.Context, plan *restoreplan.Plan, volumes []server.BackupVolume) (forecasts []forecast) {
+	for _, saved := range volumes {
+		if !isSelectable(saved) {
+			continue
+		}
+
+		key := parseClaimKey(saved.Claim)
+		i := slices.IndexFunc(plan.Objects, func(o apply.ObjectPlan) bool { return o.Key == key })
+		isCreated := i >= 0 && plan.Objects[i].Action == apply.Create
+
+		f := r.forecastOutcome(ctx, saved, isCreated)
+		if isCreated && r.rebound[saved.Name] {
+			f.VolumeOutcome = VolumeOutcome{Claim: saved.Claim, Outcome: KeptByChoice}
+		}
+		forecasts = append(forecasts, f)
+
+		switch {
+		case i < 0 || isCreated:
+		case f.writesData():
+			plan.Objects[i].Action = apply.Update
+			plan.Objects[i].Why = describeWrite(f.VolumeOutcome)
+		case f.Outcome == LeftOut:
+			plan.Objects = slices.Delete(plan.Objects, i, i+1)
+			plan.Excluded = append(plan.Excluded, restoreplan.Exclusion{Key: key, Reason: terminal.Sanitize(f.Reason)})
+		case f.Outcome == Kept:
+			plan.Objects[i].Why = "its data continues the backup's; --replace goes back to the backup"
+		default:
+			plan.Objects[i].Why = "it keeps its other data, as --prefer node asks"
+		}
+	}
+	return forecasts
 }
 
 // isOtherCluster reports whether the backup is known to be of another cluster.
@@ -88,7 +147,7 @@ func (r *restorer) isOtherCluster(ctx context.Context) bool {
 	})
 }
 
-func (r *restorer) confirmPlan(plan *restoreplan.Plan, images []server.BackupImage) error {
+func (r *restorer) confirmPlan(plan *restoreplan.Plan, images []server.BackupImage, forecasts []forecast) error {
 	fmt.Fprintf(r.o.PlanOutput, "restore from %s into %s: %s\n", r.result.Created.Format(time.RFC3339), r.client.URL(), plan.Summarize())
 	if err := plan.Print(r.o.PlanOutput, r.ui.Color && r.o.PlanOutput == r.ui.Out); err != nil {
 		return err
@@ -100,14 +159,15 @@ func (r *restorer) confirmPlan(plan *restoreplan.Plan, images []server.BackupIma
 		r.ui.Warnf("%s", terminal.Sanitize(warning))
 	}
 
-	if r.o.DryRun || r.o.Yes || plan.IsEmpty() {
+	replacesData := r.o.Replace && slices.ContainsFunc(forecasts, forecast.writesData)
+	if r.o.DryRun || r.o.Yes || (plan.IsEmpty() && !replacesData) {
 		return nil
 	}
 	return r.ui.Confirm("restore these objects?")
 }
 
 // planClaim creates a claim with a volume that is marked as having data, so that no pod starts
-// before fillClaims has brought it.
+// before restoreVolumes has brought it.
 func (r *restorer) planClaim(ctx context.Context, key object.Key) (_ []api.Operation, note string, _ error) {
 	saved, hasVolume := r.findSavedVolume(key)
 	if !hasVolume {
@@ -119,6 +179,7 @@ func (r *restorer) planClaim(ctx context.Context, key object.Key) (_ []api.Opera
 		return nil, "", err
 	}
 	if retained != nil && r.o.Prefer == preferNode {
+		r.rebound[saved.Name] = true
 		operations, err := planRebinding(retained, saved.ClaimObject)
 		return operations, "with the data of its retained volume " + retained.Name, err
 	}
@@ -126,8 +187,7 @@ func (r *restorer) planClaim(ctx context.Context, key object.Key) (_ []api.Opera
 		return nil, "", err
 	}
 
-	wasNeverUsed := saved.Volume.Annotations[volume.StateAnnotation] == "" && saved.Method == server.MethodOmitted
-	if saved.Method == server.MethodEmpty || wasNeverUsed {
+	if !isSelectable(saved) {
 		return r.planEmptyClaim(key)
 	}
 
@@ -192,61 +252,6 @@ func planRebinding(v *corev1.PersistentVolume, old *corev1.PersistentVolumeClaim
 	reserve, reserveErr := controller.UpdateOperation(api.PersistentVolume, v)
 	create, createErr := controller.CreateOperation(api.PersistentVolumeClaim, copyClaim(old, v.Name))
 	return []api.Operation{reserve, create}, errors.Join(reserveErr, createErr)
-}
-
-// fillClaims sends the data of the claims that this command, or an interrupted one, has created.
-func (r *restorer) fillClaims(ctx context.Context, file server.BackupSource, items []restoreplan.Item) error {
-	var pending []server.BackupVolume
-	var errs error
-	for _, item := range items {
-		saved, hasVolume := r.findSavedVolume(item.Saved.Key())
-		if !api.PersistentVolumeClaim.Is(item.Saved) || !hasVolume {
-			continue
-		}
-
-		isWaiting, err := r.isAwaitingData(ctx, saved)
-		switch {
-		case err != nil:
-			errs = errors.Join(errs, fmt.Errorf("it is unknown whether %s has its data: %w", describe(saved), err))
-		case isWaiting && saved.HasData():
-			pending = append(pending, saved)
-		case isWaiting:
-			errs = errors.Join(errs, fmt.Errorf("the backup lacks the data of %s, so its pods wait; restore it from a full backup with --claim %s, or delete the claim and its pods to start empty", describe(saved), saved.Claim))
-		}
-	}
-	if len(pending) == 0 {
-		return errs
-	}
-
-	err := file.ReadVolumes(pending, func(saved server.BackupVolume, write func(io.Writer) error) error {
-		if err := r.restoreVolume(ctx, saved, write); err != nil {
-			errs = errors.Join(errs, fmt.Errorf("%s: %w", describe(saved), err))
-		}
-		return ctx.Err()
-	})
-	return errors.Join(errs, err)
-}
-
-// isAwaitingData reports whether the live claim has a volume that lacks the saved data.
-func (r *restorer) isAwaitingData(ctx context.Context, saved server.BackupVolume) (bool, error) {
-	claim, err := controller.Get[corev1.PersistentVolumeClaim](ctx, r.client, api.PersistentVolumeClaim.Key(saved.ClaimObject.Namespace, saved.ClaimObject.Name))
-	if apierrors.IsNotFound(err) || err == nil && claim.Spec.VolumeName == "" {
-		return false, nil
-	}
-	if err != nil {
-		return false, err
-	}
-
-	v, err := controller.Get[corev1.PersistentVolume](ctx, r.client, api.PersistentVolume.Key("", claim.Spec.VolumeName))
-	if err != nil {
-		return false, err
-	}
-	if !r.isCopyOf(v, saved) || v.Annotations[volume.StateAnnotation] == "" {
-		return false, nil
-	}
-
-	state, err := r.client.ReadVolumeState(ctx, v.Name)
-	return !state.Exists, err
 }
 
 // copyClaim returns a new claim like old, for the volume of a name or, with "", for any.

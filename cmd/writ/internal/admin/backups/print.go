@@ -66,17 +66,37 @@ func PrintSaved(out io.Writer, ui *terminal.Printer, info server.BackupInfo) err
 	return err
 }
 
+// formatOutcome returns the lines for an outcome. The restore's error reports what is left out.
+func formatOutcome(o VolumeOutcome) string {
+	switch o.Outcome {
+	case Restored:
+		return fmt.Sprintf("restored %s on node %s\n", o.description, o.Node)
+	case Replaced:
+		namespace := parseClaimKey(o.Claim).Namespace
+		return fmt.Sprintf("replaced the data of %s on node %s; its earlier data is now the claim %s\n", o.description, o.Node, o.KeptClaim) +
+			fmt.Sprintf("  to read that data, mount it in a pod with 'claimName: %s'\n", o.KeptClaim) +
+			fmt.Sprintf("  to delete it, run 'kubectl delete pvc %s -n %s'\n", o.KeptClaim, namespace)
+	case Kept:
+		if o.Claim == "" {
+			return fmt.Sprintf("kept %s: node %s has its data\n", o.description, o.Node)
+		}
+		return fmt.Sprintf("kept %s: node %s has its data, which continues the backup's; to go back, use --claim %s --replace\n", o.description, o.Node, o.Claim)
+	case KeptByChoice:
+		return fmt.Sprintf("kept %s: node %s has other data than the backup, as --prefer node allows\n", o.description, o.Node)
+	}
+	return ""
+}
+
 // Print reports a restore.
 func (r RestoreResult) Print(out io.Writer, ui *terminal.Printer, o RestoreOptions) error {
 	var text strings.Builder
 	if r.Committed && !r.Plan.IsEmpty() {
 		text.WriteString("restored the objects; 'writ status' shows whether their pods start\n")
 	}
-	for _, v := range r.Restored {
-		fmt.Fprintf(&text, "restored %s on node %s\n", v.description, v.Node)
-	}
-	for _, v := range r.Kept {
-		fmt.Fprintf(&text, "kept %s: node %s has its data\n", v.description, v.Node)
+	for _, outcome := range r.Outcomes {
+		if !o.DryRun && !r.isAdopted(outcome) {
+			text.WriteString(formatOutcome(outcome))
+		}
 	}
 	for _, v := range r.Adopted {
 		fmt.Fprintf(&text, "adopted %s: it uses the data on node %s\n", terminal.Sanitize(v.description), v.Node)

@@ -5,9 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -32,12 +32,19 @@ type RestoreOptions struct {
 	Node          string
 	// Prefer chooses between the backup and a node's copy that may be newer.
 	Prefer string
+	// Replace gives claims that have data the backup's data, and keeps theirs as new claims.
+	Replace bool
+	// ClusterFlags are the words that have selected the cluster, for the commands in messages.
+	ClusterFlags []string
 	ObjectOptions
 }
 
 // RestoreResult is the backup, and what became of its volumes.
 type RestoreResult struct {
 	server.BackupInfo
+	// Outcomes has an entry for each selected volume that had data.
+	Outcomes []VolumeOutcome `json:"outcomes,omitempty"`
+	// Restored have received the backup's data.
 	Restored []PlacedVolume `json:"restored,omitempty"`
 	// Kept had data, which may be newer than the backup's.
 	Kept []PlacedVolume `json:"kept,omitempty"`
@@ -71,8 +78,12 @@ func (o RestoreOptions) validate() error {
 		return terminal.UsageError("--new-nodes and --encryption-key-file need --data")
 	case o.Server.Data != "" && o.Node != "":
 		return terminal.UsageError("--node needs --volumes or --claim")
-	case (o.DryRun || o.Yes) && !o.isSet():
-		return terminal.UsageError("--dry-run and --yes need --namespace or --object")
+	case o.Replace && o.Claim == "" && !o.isSet():
+		return terminal.UsageError("--replace needs --claim, --namespace or --object")
+	case o.Replace && (o.As != "" || o.Prefer == preferNode):
+		return terminal.UsageError("--replace gives a claim the backup's data, so it cannot be combined with --as or --prefer node")
+	case (o.DryRun || o.Yes) && !o.isSet() && !o.Replace:
+		return terminal.UsageError("--dry-run and --yes need --namespace or --object, or --replace")
 	case o.Claim == "" && o.As != "":
 		return terminal.UsageError("--as needs --claim")
 	case o.Prefer != "" && o.Prefer != preferNode && o.Prefer != preferBackup:
@@ -110,30 +121,56 @@ func Restore(ctx context.Context, ui *terminal.Printer, connect func() (*client.
 		return result, err
 	}
 
-	r := &restorer{o: o, ui: ui, client: c, result: RestoreResult{BackupInfo: info}}
+	r := &restorer{o: o, ui: ui, client: c, result: RestoreResult{BackupInfo: info}, rebound: map[string]bool{}}
 	defer r.warnOfNodes()
 
 	if o.isSet() {
 		err = r.restoreObjects(ctx, file)
-		return r.result, err
+		return r.result, errors.Join(err, r.reportLeftOut())
 	}
 	if err := r.compareNodes(ctx); err != nil {
 		return result, err
 	}
 	if o.Prefer == preferNode {
 		err = r.preferNodes(ctx, file)
-		return r.result, err
+		return r.result, errors.Join(err, r.reportLeftOut())
 	}
 
 	volumes, err := selectVolumes(info, o.Claim)
 	if err != nil {
 		return result, err
 	}
-	err = r.restoreVolumes(ctx, file, volumes)
-	if err == nil {
+	if o.Volumes {
+		err = r.restoreAll(ctx, file)
+	} else {
+		err = r.restoreClaim(ctx, file, volumes[0])
+	}
+
+	err = errors.Join(err, r.reportLeftOut())
+	if err == nil && !o.DryRun {
 		err = r.resolveHolds(ctx)
 	}
 	return r.result, err
+}
+
+// reportLeftOut fails if the data of a volume is left out.
+func (r *restorer) reportLeftOut() error {
+	var lines []string
+	for _, o := range r.result.Outcomes {
+		if o.Outcome == LeftOut {
+			lines = append(lines, terminal.Sanitize(o.description+": "+o.Reason))
+		}
+	}
+
+	if len(lines) == 0 {
+		return nil
+	}
+	return fmt.Errorf("not restored:\n  %s", strings.Join(lines, "\n  "))
+}
+
+// isAdopted reports whether the volume of an outcome uses data that the restore has found on a node.
+func (r RestoreResult) isAdopted(o VolumeOutcome) bool {
+	return slices.ContainsFunc(r.Adopted, func(v PlacedVolume) bool { return v.Name == o.Volume })
 }
 
 // preferNodes uses the data that nodes have, and the backup only for the other volumes.
@@ -147,7 +184,7 @@ func (r *restorer) preferNodes(ctx context.Context, file server.BackupSource) er
 		r.ui.Step("note", "%s has no volumes, so none was restored from it", file.Path)
 		return err
 	}
-	return errors.Join(err, r.restoreVolumes(ctx, file, r.result.Volumes))
+	return errors.Join(err, r.restoreAll(ctx, file))
 }
 
 func selectVolumes(info server.BackupInfo, claim string) ([]server.BackupVolume, error) {
@@ -165,32 +202,63 @@ func selectVolumes(info server.BackupInfo, claim string) ([]server.BackupVolume,
 	return info.Volumes[i : i+1], nil
 }
 
-// restoreVolumes goes on after a volume has failed.
-func (r *restorer) restoreVolumes(ctx context.Context, file server.BackupSource, volumes []server.BackupVolume) error {
-	var failures []string
-	note := func(what string, err error) error {
-		if err != nil {
-			failures = append(failures, what+": "+terminal.Sanitize(err.Error()))
-		}
-		return ctx.Err()
-	}
-	err := file.ReadVolumes(volumes, func(v server.BackupVolume, write func(io.Writer) error) error {
-		return note(describe(v), r.restoreVolume(ctx, v, write))
-	})
-	if err == nil && r.o.Volumes {
-		var live []*corev1.PersistentVolume
-		live, err = controller.List[corev1.PersistentVolume](ctx, r.client, api.PersistentVolume, "")
-		for _, v := range live {
-			if !volume.ShouldDelete(v) && !slices.ContainsFunc(volumes, func(saved server.BackupVolume) bool { return saved.HasData() && r.isCopyOf(v, saved) }) {
-				err = note(volume.Describe(v), r.checkUnsaved(ctx, v.DeepCopy()))
+// restoreClaim restores the claim of the options. It fails if the claim keeps its data, because
+// then nothing that was asked for has happened.
+func (r *restorer) restoreClaim(ctx context.Context, file server.BackupSource, saved server.BackupVolume) error {
+	if r.o.Replace {
+		f := r.forecastOutcome(ctx, saved, true)
+		if f.writesData() {
+			if err := r.confirmClaim(ctx, f); err != nil {
+				return err
 			}
 		}
-		if !slices.ContainsFunc(volumes, server.BackupVolume.HasData) {
-			r.ui.Step("note", "%s has the data of no volume, so nothing was restored", file.Path)
+		if r.o.DryRun || !f.writesData() {
+			r.recordOutcome(f.VolumeOutcome)
+			return nil
 		}
 	}
-	if len(failures) > 0 {
-		err = errors.Join(err, fmt.Errorf("not restored:\n  %s", strings.Join(failures, "\n  ")))
+
+	r.restoreVolumes(ctx, file, []server.BackupVolume{saved})
+	if len(r.result.Kept) > 0 {
+		return fmt.Errorf("nothing was restored, because %s has data; restore to a new claim with --as NAME, or go back to the backup with: %s", describe(saved), r.formatCommand(saved, "--replace"))
+	}
+	return nil
+}
+
+func (r *restorer) confirmClaim(ctx context.Context, f forecast) error {
+	fmt.Fprintf(r.o.PlanOutput, "restore from %s into %s:\n", r.result.Created.Format(time.RFC3339), r.client.URL())
+	fmt.Fprintf(r.o.PlanOutput, "  %s: %s\n", f.description, describeWrite(f.VolumeOutcome))
+	for _, warning := range r.listReplacementWarnings(ctx, []forecast{f}) {
+		r.ui.Warnf("%s", terminal.Sanitize(warning))
+	}
+
+	if r.o.DryRun || r.o.Yes {
+		return nil
+	}
+	return r.ui.Confirm("restore this claim?")
+}
+
+// restoreAll restores the backup's volumes, and checks that the cluster's other volumes have their data.
+func (r *restorer) restoreAll(ctx context.Context, file server.BackupSource) error {
+	r.restoreVolumes(ctx, file, r.result.Volumes)
+	if !slices.ContainsFunc(r.result.Volumes, server.BackupVolume.HasData) {
+		r.ui.Step("note", "%s has the data of no volume, so nothing was restored", file.Path)
+	}
+
+	live, err := controller.List[corev1.PersistentVolume](ctx, r.client, api.PersistentVolume, "")
+	for _, v := range live {
+		hasOutcome := slices.ContainsFunc(r.result.Outcomes, func(o VolumeOutcome) bool { return o.Volume == v.Name })
+		if hasOutcome || volume.ShouldDelete(v) {
+			continue
+		}
+
+		if err := r.checkUnsaved(ctx, v.DeepCopy()); err != nil {
+			o := VolumeOutcome{Volume: v.Name, Node: volume.NodeName(v), description: volume.Describe(v)}
+			if volume.IsClaimed(v) {
+				o.Claim = v.Spec.ClaimRef.Namespace + "/" + v.Spec.ClaimRef.Name
+			}
+			r.recordOutcome(o.leaveOut("%v", err))
+		}
 	}
 	return err
 }

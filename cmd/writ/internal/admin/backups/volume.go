@@ -6,9 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -38,76 +35,156 @@ type restorer struct {
 	result RestoreResult
 	// agents are the nodes' reports from before any change.
 	agents []api.NodeHealth
+	// rebound has the saved volumes whose claims a plan gives a retained volume instead.
+	rebound map[string]bool
 }
 
-func (r *restorer) restoreVolume(ctx context.Context, saved server.BackupVolume, write func(io.Writer) error) error {
-	if slices.ContainsFunc(r.result.Adopted, func(v PlacedVolume) bool { return v.Name == saved.Name }) {
-		return nil
-	}
-	if err := r.checkNewest(saved); err != nil {
-		return err
-	}
-
-	v, err := r.findVolume(ctx, saved)
-	if err != nil {
-		return err
-	}
-	if err := r.assignNode(ctx, v); err != nil {
-		return err
-	}
-	placed := PlacedVolume{Name: v.Name, Node: volume.NodeName(v), description: describe(saved)}
-	if r.o.As != "" {
-		placed.description += " as " + r.o.As
-	}
-	state, err := r.client.ReadVolumeState(ctx, v.Name)
-	switch {
-	case err != nil:
-		return err
-	case state.Exists && r.o.Claim != "":
-		return fmt.Errorf("the claim %s has data, which is never replaced; restore to a new claim with --as NAME", cmp.Or(r.o.As, saved.ClaimObject.Name))
-	case state.Exists:
-		r.result.Kept = append(r.result.Kept, placed)
-		return nil
-	}
-	if err = volume.CheckSpace(placed.Node, saved.Bytes, state.FreeBytes); err == nil {
-		err = r.client.RestoreVolume(ctx, v.Name, write)
-	}
-	if err != nil {
-		return fmt.Errorf("%w; its pods wait until this command is run again", err)
-	}
-	r.result.Restored = append(r.result.Restored, placed)
-	return nil
+// forecast is the outcome that a saved volume would have now.
+type forecast struct {
+	VolumeOutcome
+	saved server.BackupVolume
+	live  liveClaim
 }
 
-// findVolume returns the volume that gets the data. For --claim it creates a missing claim.
-func (r *restorer) findVolume(ctx context.Context, saved server.BackupVolume) (*corev1.PersistentVolume, error) {
-	name := saved.Name
-	if r.o.Claim != "" {
-		key := api.PersistentVolumeClaim.Key(saved.ClaimObject.Namespace, cmp.Or(r.o.As, saved.ClaimObject.Name))
-		claim, err := controller.Get[corev1.PersistentVolumeClaim](ctx, r.client, key)
-		if apierrors.IsNotFound(err) {
-			return r.createClaim(ctx, saved, key.Name)
-		} else if err != nil {
-			return nil, err
+func (r *restorer) forecastOutcome(ctx context.Context, saved server.BackupVolume, mayCreate bool) forecast {
+	live := r.inspectClaim(ctx, saved)
+	return forecast{VolumeOutcome: r.decideOutcome(saved, live, mayCreate), saved: saved, live: live}
+}
+
+// restoreVolumes gives each selectable volume an outcome, and goes on after a volume has failed.
+// It reads only the data that it writes.
+func (r *restorer) restoreVolumes(ctx context.Context, file server.BackupSource, volumes []server.BackupVolume) {
+	var pending []server.BackupVolume
+	for _, saved := range volumes {
+		if !isSelectable(saved) {
+			continue
 		}
-		name = claim.Spec.VolumeName
-	} else if recreated := r.findRecreatedVolume(ctx, saved); recreated != "" {
-		name = recreated
+
+		if f := r.forecastOutcome(ctx, saved, r.o.Claim != ""); f.writesData() {
+			pending = append(pending, saved)
+		} else {
+			r.recordOutcome(f.VolumeOutcome)
+		}
 	}
-	var v *corev1.PersistentVolume
-	var err error
-	if name != "" {
-		v, err = controller.Get[corev1.PersistentVolume](ctx, r.client, api.PersistentVolume.Key("", name))
+	if len(pending) == 0 {
+		return
 	}
+
+	isDone := map[string]bool{}
+	err := file.ReadVolumes(pending, func(saved server.BackupVolume, write func(io.Writer) error) error {
+		r.recordOutcome(r.restoreVolume(ctx, saved, write))
+		isDone[saved.Name] = true
+		return ctx.Err()
+	})
+	for _, saved := range pending {
+		if !isDone[saved.Name] {
+			r.recordOutcome(VolumeOutcome{Claim: saved.Claim, description: describe(saved)}.leaveOut("%v; run this command again", err))
+		}
+	}
+}
+
+// restoreVolume decides again before it writes, because the earlier transfers have taken time.
+func (r *restorer) restoreVolume(ctx context.Context, saved server.BackupVolume, write func(io.Writer) error) VolumeOutcome {
+	f := r.forecastOutcome(ctx, saved, r.o.Claim != "")
+	if f.Outcome == Restored {
+		if err := r.prepareVolume(ctx, saved, f.live); err != nil {
+			return f.leaveOut("%v", err)
+		}
+		f = r.forecastOutcome(ctx, saved, false)
+	}
+
+	o := f.VolumeOutcome
+	switch o.Outcome {
+	case Replaced:
+		o = r.replaceData(ctx, f.live.claim, o, write)
+	case Restored:
+		if err := r.client.RestoreVolume(ctx, o.Volume, write); err != nil {
+			o = o.leaveOut("%v; its pods wait until this command is run again", err)
+		}
+	}
+
+	if o.writesData() {
+		if err := r.recordLineage(ctx, o.Volume, saved); err != nil {
+			r.ui.Warnf("%s has the backup's data, but a later restore may not recognize that: %s", o.description, terminal.Sanitize(err.Error()))
+		}
+	}
+	return o
+}
+
+// recordOutcome adds an outcome to the result, and to the lists that predate the outcomes.
+func (r *restorer) recordOutcome(o VolumeOutcome) {
+	r.result.Outcomes = append(r.result.Outcomes, o)
+
+	placed := PlacedVolume{Name: o.Volume, Node: o.Node}
 	switch {
-	case err != nil && !apierrors.IsNotFound(err):
-		return nil, err
-	case v != nil && !volume.ShouldDelete(v) && r.isCopyOf(v, saved):
-		return v.DeepCopy(), nil
-	case r.o.Claim != "":
-		return nil, fmt.Errorf("another claim has the name %s; delete it, or restore to a new claim with --as NAME", cmp.Or(r.o.As, saved.ClaimObject.Name))
+	case r.o.DryRun || r.result.isAdopted(o):
+	case o.writesData():
+		r.result.Restored = append(r.result.Restored, placed)
+	case o.Outcome != LeftOut:
+		r.result.Kept = append(r.result.Kept, placed)
 	}
-	return nil, fmt.Errorf("its PersistentVolume is not in this cluster; to create the claim again, use --claim %s", cmp.Or(saved.Claim, "with a backup in which it was bound"))
+}
+
+// prepareVolume makes sure that a claim without data has a volume on a node of the cluster, and
+// that no pod starts with that volume before the saved data has arrived.
+func (r *restorer) prepareVolume(ctx context.Context, saved server.BackupVolume, live liveClaim) error {
+	switch {
+	case live.volume == nil && live.claim == nil:
+		return r.createClaim(ctx, saved, cmp.Or(r.o.As, saved.ClaimObject.Name))
+	case live.volume == nil:
+		return r.bindClaim(ctx, saved, live.claim)
+	}
+
+	if err := r.assignNode(ctx, live.volume.DeepCopy()); err != nil {
+		return err
+	}
+	if live.volume.Annotations[volume.StateAnnotation] != "" {
+		return nil
+	}
+
+	v, err := controller.Get[corev1.PersistentVolume](ctx, r.client, api.PersistentVolume.Key("", live.volume.Name))
+	if err != nil {
+		return err
+	}
+
+	// The lineage names no backup yet, because a pod may create the directory at this moment.
+	v = v.DeepCopy()
+	metav1.SetMetaDataAnnotation(&v.ObjectMeta, volume.SourceAnnotation, saved.Claim)
+	metav1.SetMetaDataAnnotation(&v.ObjectMeta, volume.StateAnnotation, volume.StateCreated)
+	mark, err := controller.UpdateOperation(api.PersistentVolume, v)
+	if err != nil {
+		return err
+	}
+	return r.commitPreparation(ctx, mark)
+}
+
+// bindClaim gives an unbound claim a volume that lacks its data.
+func (r *restorer) bindClaim(ctx context.Context, saved server.BackupVolume, claim *corev1.PersistentVolumeClaim) error {
+	v, _, err := r.buildClaim(ctx, saved, claim.Name)
+	if err != nil {
+		return err
+	}
+	v.Spec.AccessModes = claim.Spec.AccessModes
+	v.Spec.StorageClassName = volume.GetClaimClass(claim)
+	v.Spec.Capacity = corev1.ResourceList{corev1.ResourceStorage: *claim.Spec.Resources.Requests.Storage()}
+
+	claim = claim.DeepCopy()
+	claim.Spec.VolumeName = v.Name
+
+	create, createErr := controller.CreateOperation(api.PersistentVolume, v)
+	bind, bindErr := controller.UpdateOperation(api.PersistentVolumeClaim, claim)
+	if err := errors.Join(createErr, bindErr); err != nil {
+		return err
+	}
+	return r.commitPreparation(ctx, create, bind)
+}
+
+func (r *restorer) commitPreparation(ctx context.Context, operations ...api.Operation) error {
+	_, err := r.client.Transact(ctx, api.Transaction{Operations: operations})
+	if apierrors.IsConflict(err) {
+		return fmt.Errorf("it has changed meanwhile (%w); run this command again", err)
+	}
+	return err
 }
 
 // checkUnsaved fails if a volume has lost data that the backup cannot replace.
@@ -125,30 +202,8 @@ func (r *restorer) checkUnsaved(ctx context.Context, v *corev1.PersistentVolume)
 	return nil
 }
 
-// findRecreatedVolume returns the name of a volume that an earlier restore has given a saved
-// claim, or "".
-func (r *restorer) findRecreatedVolume(ctx context.Context, saved server.BackupVolume) string {
-	if saved.ClaimObject == nil {
-		return ""
-	}
-
-	claim, err := controller.Get[corev1.PersistentVolumeClaim](ctx, r.client, api.PersistentVolumeClaim.Key(saved.ClaimObject.Namespace, saved.ClaimObject.Name))
-	if err != nil || !strings.HasPrefix(claim.Spec.VolumeName, restoredPrefix) {
-		return ""
-	}
-	return claim.Spec.VolumeName
-}
-
-// isCopyOf reports whether v is the saved volume, or was created to hold its claim's data, of
-// this backup or another.
-func (r *restorer) isCopyOf(v *corev1.PersistentVolume, saved server.BackupVolume) bool {
-	source, _, _ := strings.Cut(v.Annotations[volume.SourceAnnotation], " at ")
-	hasSameClaim := v.Spec.ClaimRef != nil && v.Spec.ClaimRef.Namespace+"/"+v.Spec.ClaimRef.Name == saved.Claim
-	return v.UID == saved.Volume.UID || source != "" && source == saved.Claim && (hasSameClaim || r.o.As != "")
-}
-
-func (r *restorer) formatSource(saved server.BackupVolume) string {
-	return saved.Claim + " at " + r.result.Created.Format(time.RFC3339)
+func newMissingNodeError(node string) error {
+	return fmt.Errorf("its node %s is not in the cluster; join a machine under that name, or choose another with --node", node)
 }
 
 // assignNode gives a volume whose Node was deleted to the node of the options.
@@ -157,7 +212,7 @@ func (r *restorer) assignNode(ctx context.Context, v *corev1.PersistentVolume) e
 		return err
 	}
 	if r.o.Node == "" {
-		return fmt.Errorf("its node %s is not in the cluster; join a machine under that name, or choose another with --node", volume.NodeName(v))
+		return newMissingNodeError(volume.NodeName(v))
 	}
 	if _, err := r.client.Get(ctx, api.Node.Key("", r.o.Node)); err != nil {
 		return err
@@ -171,20 +226,20 @@ func (r *restorer) assignNode(ctx context.Context, v *corev1.PersistentVolume) e
 }
 
 // createClaim creates a claim like the saved one, with a volume that lacks its data.
-func (r *restorer) createClaim(ctx context.Context, saved server.BackupVolume, name string) (*corev1.PersistentVolume, error) {
+func (r *restorer) createClaim(ctx context.Context, saved server.BackupVolume, name string) error {
 	retained, err := r.findRetainedVolume(ctx, saved)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := r.checkNotRetained(retained, saved); err != nil {
-		return nil, err
+		return err
 	}
 
 	v, claim, err := r.buildClaim(ctx, saved, name)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return v, r.createPair(ctx, v, claim)
+	return r.createPair(ctx, v, claim)
 }
 
 func (r *restorer) buildClaim(ctx context.Context, saved server.BackupVolume, name string) (*corev1.PersistentVolume, *corev1.PersistentVolumeClaim, error) {

@@ -48,7 +48,7 @@ func buildDesired(item Item, live object.Object) (tree map[string]any, note stri
 		delete(spec, "clusterIP")
 		delete(spec, "clusterIPs")
 	case api.Namespace.Is(o):
-		if origin := findOrigin(o); live.IsZero() || findOrigin(live) != origin {
+		if origin := FindOrigin(o); live.IsZero() || FindOrigin(live) != origin {
 			annotate(meta, api.AnnotationOrigin, origin)
 		}
 	case api.RevisionKind.Is(o) && o.Meta().Annotations[api.AnnotationAuthor] != "":
@@ -76,7 +76,8 @@ func buildDesired(item Item, live object.Object) (tree map[string]any, note stri
 	return tree, note
 }
 
-func findOrigin(namespace object.Object) string {
+// FindOrigin returns the UID from which the generated values of a namespace derive.
+func FindOrigin(namespace object.Object) string {
 	return cmp.Or(namespace.Meta().Annotations[api.AnnotationOrigin], namespace.Meta().UID)
 }
 

@@ -105,7 +105,7 @@ func (p *planner) addItem(ctx context.Context, item Item, all []Item) error {
 		return err
 	}
 	if !live.IsZero() && live.Meta().DeletionTimestamp == "" && isLeftAlone(live) {
-		p.Objects = append(p.Objects, apply.ObjectPlan{Key: key, Action: apply.Keep, Why: "it exists, and is never replaced"})
+		p.Objects = append(p.Objects, apply.ObjectPlan{Key: key, Action: apply.Keep, Why: "it exists, and stays as it is"})
 		return nil
 	}
 

@@ -1,0 +1,78 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/uuid"
+
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/server"
+	"github.com/writ-dev/writ/cluster/volume"
+)
+
+// lineage is the value of volume.SourceAnnotation, "CLAIM at TIME from ID as ID". It says where
+// a volume's data comes from. Until the data has arrived, and for the restores of earlier
+// releases, it ends after the claim or the time.
+type lineage struct {
+	claim string
+	// saved is the time of the backup.
+	saved time.Time
+	// parent is the ID of the data that was saved, and id is the ID of the restored copy.
+	parent, id string
+}
+
+func readLineage(v *corev1.PersistentVolume) (l lineage) {
+	var saved string
+	rest := v.Annotations[volume.SourceAnnotation]
+	rest, l.id, _ = strings.Cut(rest, " as ")
+	rest, l.parent, _ = strings.Cut(rest, " from ")
+	l.claim, saved, _ = strings.Cut(rest, " at ")
+	l.saved, _ = time.Parse(time.RFC3339, saved) // A missing time matches no backup.
+	return l
+}
+
+// findDataID identifies the history of a volume's data. Each restore begins another history.
+func findDataID(v *corev1.PersistentVolume) string {
+	return cmp.Or(readLineage(v).id, string(v.UID))
+}
+
+// continuesBackup reports whether the data of v is known to descend from the saved data.
+// A restore of an older backup does not: it lacks what was written between the two backups.
+func continuesBackup(v *corev1.PersistentVolume, saved server.BackupVolume, created time.Time) bool {
+	source := readLineage(v)
+	switch {
+	case findDataID(v) == findDataID(saved.Volume):
+		return true
+	case source.parent == "":
+		return source.claim == saved.Claim && source.saved.Equal(created.Truncate(time.Second))
+	}
+	return source.parent == findDataID(saved.Volume) && !source.saved.Before(created)
+}
+
+// isMeantFor reports whether v is the saved volume, or a restore has prepared it for the data of
+// the saved claim, of this backup or another.
+func isMeantFor(v *corev1.PersistentVolume, saved server.BackupVolume) bool {
+	return v.UID == saved.Volume.UID || (saved.Claim != "" && readLineage(v).claim == saved.Claim)
+}
+
+// formatSource returns the lineage of a new volume, whose data can come only from a restore.
+func (r *restorer) formatSource(saved server.BackupVolume) string {
+	return saved.Claim + " at " + r.result.Created.Format(time.RFC3339)
+}
+
+// recordLineage notes on a volume that it has received the saved data.
+func (r *restorer) recordLineage(ctx context.Context, name string, saved server.BackupVolume) error {
+	source := saved.Claim + " at " + r.result.Created.Format(time.RFC3339Nano) + " from " + findDataID(saved.Volume) + " as " + string(uuid.NewUUID())
+	for {
+		err := controller.Annotate(ctx, r.client, api.PersistentVolume.Key("", name), volume.SourceAnnotation, source)
+		if !apierrors.IsConflict(err) {
+			return err
+		}
+	}
+}
