@@ -101,7 +101,10 @@ func (r *restorer) decideOutcome(saved server.BackupVolume, live liveClaim, mayC
 		return o.leaveOut("another claim has the name %s; delete it, or choose another name with --as", r.o.As)
 	case r.o.As != "" && hasData:
 		return o.leaveOut("the claim %s has data; delete it, or choose another name with --as", r.o.As)
-	case hasData && !r.o.Replace && continuesBackup(v, saved, r.result.Created):
+	case hasData && r.result.isAdopted(o):
+		o.Outcome = KeptByChoice
+		return o
+	case hasData && !r.o.Replace && continuesBackup(v, saved, r.result.BackupInfo):
 		o.Outcome = Kept
 		return o
 	case hasData && r.o.Prefer == preferNode:

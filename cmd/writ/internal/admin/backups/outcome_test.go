@@ -56,7 +56,7 @@ func TestDecideOutcome(t *testing.T) {
 		"same volume":                   {live: withData(same), want: Kept},
 		"same volume, replaced":         {live: withData(same), options: replace, want: Replaced},
 		"same volume without its data":  {live: withoutData(same), want: Restored},
-		"same volume, since taken back": {live: withData(newUsedVolume("saved", "team/db at 2030-01-01T00:00:00Z from saved as x")), want: LeftOut, reason: command + " --replace"},
+		"same volume, since taken back": {live: withData(newUsedVolume("saved", "team/db at 2030-01-01T00:00:00Z from saved@10 as x")), want: LeftOut, reason: command + " --replace"},
 
 		"other used volume":        {live: withData(other), want: LeftOut, reason: command + " --replace"},
 		"other empty volume":       {live: liveClaim{claim: claim, volume: other, state: &api.VolumeState{Exists: true}}, want: LeftOut, reason: command + " --replace"},
@@ -70,10 +70,10 @@ func TestDecideOutcome(t *testing.T) {
 		"never mounted":            {live: withoutData(unmounted), want: Restored},
 		"never mounted, replace":   {live: withoutData(unmounted), options: replace, want: Restored},
 
-		"restore of this backup":          {live: restoredFrom("team/db at 2030-01-02T00:00:00Z from saved as x"), want: Kept},
-		"restore of a newer backup":       {live: restoredFrom("team/db at 2030-01-03T00:00:00Z from saved as x"), want: Kept},
-		"restore of an older backup":      {live: restoredFrom("team/db at 2030-01-01T00:00:00Z from saved as x"), want: LeftOut, reason: "--replace"},
-		"restore of another incarnation":  {live: restoredFrom("team/db at 2030-01-03T00:00:00Z from other as x"), want: LeftOut, reason: "--replace"},
+		"restore of this backup":          {live: restoredFrom("team/db at 2030-01-02T00:00:00Z from saved@20 as x"), want: Kept},
+		"restore of a newer backup":       {live: restoredFrom("team/db at 2030-01-03T00:00:00Z from saved@30 as x"), want: Kept},
+		"restore of an older backup":      {live: restoredFrom("team/db at 2030-01-01T00:00:00Z from saved@10 as x"), want: LeftOut, reason: "--replace"},
+		"restore of another incarnation":  {live: restoredFrom("team/db at 2030-01-03T00:00:00Z from other@30 as x"), want: LeftOut, reason: "--replace"},
 		"old client's restore":            {live: restoredFrom("team/db at 2030-01-02T00:00:00Z"), want: Kept},
 		"old client's restore of another": {live: restoredFrom("team/db at 2030-01-03T00:00:00Z"), want: LeftOut, reason: "--replace"},
 		"mounted during a restore":        {live: restoredFrom("team/db"), want: LeftOut, reason: "--replace"},
@@ -96,7 +96,7 @@ func TestDecideOutcome(t *testing.T) {
 		"moving":              {live: withData(moving), options: replace, want: LeftOut, reason: "moving to node n2"},
 		"bare pod":            {live: liveClaim{claim: claim, volume: other, state: used, pods: []*corev1.Pod{{}}}, options: replace, want: LeftOut, reason: "has no controller"},
 	} {
-		r := &restorer{o: test.options, result: RestoreResult{BackupInfo: server.BackupInfo{File: "my backups/b", Created: created}}}
+		r := &restorer{o: test.options, result: RestoreResult{BackupInfo: server.BackupInfo{File: "my backups/b", Created: created, Revision: 20}}}
 		r.o.KeyFile = "key"
 		saved := server.BackupVolume{Name: same.Name, Claim: "team/db", Node: "n1", Method: cmp.Or(test.method, server.MethodCopy), Bytes: 1 << 20, Volume: same}
 
