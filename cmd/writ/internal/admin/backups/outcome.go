@@ -150,7 +150,7 @@ func (r *restorer) checkWritable(saved server.BackupVolume, live liveClaim) erro
 		return nil
 	case !live.state.Exists:
 	case !live.state.CanReplace:
-		return fmt.Errorf("the server or the agent on node %s is too old to replace data; upgrade both, or restore to a new claim with --claim %s --as NAME", node, saved.Claim)
+		return newTooOldError(node, saved.Claim)
 	case volume.MoveTarget(live.volume) != "":
 		return fmt.Errorf("it is moving to node %s; try again afterwards", volume.MoveTarget(live.volume))
 	default:
