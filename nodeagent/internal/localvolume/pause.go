@@ -52,7 +52,7 @@ func (m *Manager) blockMounts(group []*corev1.PersistentVolume) (allow func()) {
 // admitMount must succeed before a pod mounts a volume.
 func (m *Manager) admitMount(name string) error {
 	if _, paused := m.paused.Load(name); paused {
-		return fmt.Errorf("PersistentVolume %q is being backed up or copied; the pod starts afterwards", name)
+		return fmt.Errorf("PersistentVolume %q is being backed up, copied or restored; the pod starts afterwards", name)
 	}
 
 	if notify, ok := m.onMount.Load(name); ok {

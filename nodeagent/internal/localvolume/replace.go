@@ -122,8 +122,7 @@ func (c *Copier) swapVolume(ctx context.Context, name, kept string) error {
 		return err
 	}
 
-	c.paused.Store(name, true)
-	defer c.paused.Delete(name)
+	defer c.blockMounts([]*corev1.PersistentVolume{v})()
 
 	if err := c.stopUsers(ctx, v); err != nil {
 		return err

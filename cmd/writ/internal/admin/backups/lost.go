@@ -2,15 +2,12 @@ package backups
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
-	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/server"
+	"github.com/writ-dev/writ/cluster/volume"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 )
 
@@ -34,6 +31,7 @@ func OpenRecovery(ctx context.Context, ui *terminal.Printer, c *client.Client, o
 		return nil, err
 	}
 
+	o.Volumes = true
 	r := &restorer{o: o, ui: ui, client: c, result: RestoreResult{BackupInfo: info}}
 	return &Recovery{restorer: r, file: file}, nil
 }
@@ -43,28 +41,26 @@ func (r *Recovery) Backup() server.BackupInfo { return r.restorer.result.BackupI
 
 // FindData returns the saved data of a live volume.
 func (r *Recovery) FindData(v *corev1.PersistentVolume) (_ server.BackupVolume, ok bool) {
-	saved := r.Backup().Volumes
-	i := slices.IndexFunc(saved, func(s server.BackupVolume) bool { return s.HasData() && r.restorer.isCopyOf(v, s) })
-	if i < 0 {
-		return server.BackupVolume{}, false
+	for _, saved := range r.Backup().Volumes {
+		// A copy under another name has the lineage of its original, but not its claim.
+		hasSameClaim := volume.IsClaimed(v) && v.Spec.ClaimRef.Namespace+"/"+v.Spec.ClaimRef.Name == saved.Claim
+		if saved.HasData() && (v.UID == saved.Volume.UID || (hasSameClaim && isMeantFor(v, saved))) {
+			return saved, true
+		}
 	}
-	return saved[i], true
+	return server.BackupVolume{}, false
 }
 
 // Restore returns the names of the volumes that it has restored. It goes on after a volume
 // has failed.
 func (r *Recovery) Restore(ctx context.Context, volumes []server.BackupVolume) (restored []string, _ error) {
-	var errs error
-	err := r.file.ReadVolumes(volumes, func(saved server.BackupVolume, write func(io.Writer) error) error {
-		if err := r.restorer.restoreVolume(ctx, saved, write); err != nil {
-			errs = errors.Join(errs, fmt.Errorf("%s: %w", describe(saved), err))
-		}
-		return ctx.Err()
-	})
+	r.restorer.restoreVolumes(ctx, r.file, volumes)
 
-	for _, v := range r.restorer.result.Restored {
-		restored = append(restored, v.Name)
-		r.restorer.ui.Step("restored", "%s on node %s", v.description, v.Node)
+	for _, o := range r.restorer.result.Outcomes {
+		if o.writesData() {
+			restored = append(restored, o.Volume)
+			r.restorer.ui.Step("restored", "%s on node %s", o.description, o.Node)
+		}
 	}
-	return restored, errors.Join(errs, err)
+	return restored, r.restorer.reportLeftOut()
 }
