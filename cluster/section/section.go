@@ -17,6 +17,7 @@ import (
 	"hash/crc32"
 	"io"
 	"io/fs"
+	"time"
 )
 
 // The kinds of section.
@@ -47,6 +48,8 @@ type Header struct {
 	Dump *Dump `json:"dump,omitempty"`
 	// Notice is a warning that the user should see before the data arrives.
 	Notice string `json:"notice,omitempty"`
+	// Time is when a volume's section reached the server.
+	Time time.Time `json:"time,omitzero"`
 }
 
 // Dump says where a dump is restored.

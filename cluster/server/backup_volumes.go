@@ -1,9 +1,11 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -62,6 +64,9 @@ type BackupVolume struct {
 	// PausedMillis is how long the volume's pods were paused for the backup, in
 	// milliseconds.
 	PausedMillis int64 `json:"pausedMillis,omitempty"`
+	// Copied is the time of the volume's data, which is later than the time of the objects.
+	// It is zero in the backups of earlier releases.
+	Copied time.Time `json:"copied,omitzero"`
 	// Warning describes a problem that did not prevent the backup of the volume.
 	Warning string `json:"warning,omitempty"`
 	// Error is why the volume was omitted although volumes were requested.
@@ -84,7 +89,9 @@ func listContents(found *backup.Backup) *BackupContents {
 	contents.Objects = slices.Collect(view.All())
 	contents.SavedImages = listImages(found.Sections)
 	pauses := map[string]int64{}
+	begun := map[string]time.Time{}
 	for _, s := range found.Sections {
+		begun[s.Name] = s.Time
 		pauses[s.Pause] = max(pauses[s.Pause], s.PausedMillis)
 		if s.Kind == section.Image && s.Error == "" {
 			contents.Images++
@@ -105,6 +112,7 @@ func listContents(found *backup.Backup) *BackupContents {
 			if s.Kind == section.Volume && s.Name == v.Name {
 				s.PausedMillis = pauses[s.Pause]
 				entry.applySection(i, s)
+				entry.Copied = begun[cmp.Or(s.Pause, s.Name)] // The volumes of one pause are as old as the first of them.
 			}
 		}
 		contents.Volumes = append(contents.Volumes, entry)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
@@ -67,6 +68,7 @@ func (t Volumes) relayVolumes(ctx context.Context, out *section.Writer, node str
 		} else if !wanted || h.Kind != section.Volume {
 			return fmt.Errorf("node %s sent %q, which was not requested", node, h.Name)
 		}
+		h.Time = time.Now().UTC().Truncate(time.Second)
 		_ = out.Begin(h) // End repeats an error.
 		_, _ = in.WriteTo(out)
 		if out.Err() != nil {

@@ -146,7 +146,9 @@ func (j *job) reportResult(outcome result) error {
 // backUp saves a backup, and then prunes its directory.
 func (j *job) backUp(ctx context.Context) result {
 	info, err := j.save(ctx)
-	if atomicfile.IsDiskFull(err) {
+	if err != nil && info.File == "" && ctx.Err() != nil {
+		err = ctx.Err()
+	} else if atomicfile.IsDiskFull(err) {
 		err = fmt.Errorf("%w; free space there, or choose another place. Earlier backups are untouched", err)
 	}
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"time"
 
 	"github.com/writ-dev/writ/cluster/section"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
@@ -11,6 +12,9 @@ import (
 
 // volumesMagic is the line before the sections of a backup with volumes.
 const volumesMagic = "writ backup 2\n"
+
+// silenceNotice is how long the cluster may send nothing before the user is told why.
+const silenceNotice = 10 * time.Second
 
 // printNotices returns a variant of open that prints the notices of a backup's sections as
 // warnings, as soon as they arrive.
@@ -36,6 +40,11 @@ type noticeReader struct {
 }
 
 func (r *noticeReader) Read(b []byte) (int, error) {
+	explanation := time.AfterFunc(silenceNotice, func() {
+		r.ui.Step("waiting", "for a node, which is copying a volume locally or still serves another backup")
+	})
+	defer explanation.Stop()
+
 	for r.source.recorded.Len() == 0 && !r.hasEnded {
 		r.hasEnded = !r.parseMore()
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
+	"time"
 
 	"github.com/writ-dev/writ/cluster/section"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
@@ -50,4 +52,22 @@ func TestNoticesArePrintedAndTheStreamIsUnchanged(t *testing.T) {
 			t.Errorf("%s: passed %d of %d bytes and printed %q: %v", name, len(passed), len(test.stream), &printed, err)
 		}
 	}
+}
+
+func TestSilenceIsExplained(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var printed strings.Builder
+		stream, sender := io.Pipe()
+		r, err := printNotices(&terminal.Printer{Err: &printed}, func(context.Context) (io.ReadCloser, error) { return stream, nil })(t.Context())
+		check(t, err)
+
+		time.AfterFunc(time.Minute, func() { sender.Close() })
+		_, err = io.ReadAll(r)
+		check(t, err)
+
+		synctest.Wait()
+		if strings.Count(printed.String(), "another backup") != 1 {
+			t.Errorf("printed %q", &printed)
+		}
+	})
 }

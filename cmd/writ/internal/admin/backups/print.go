@@ -29,6 +29,18 @@ func listNames(volumes []server.BackupVolume, matches func(server.BackupVolume) 
 	return strings.Join(names, ", ")
 }
 
+// notableDelay is how much newer than a backup's time its data may be without a note.
+const notableDelay = 30 * time.Second
+
+// describeDelay returns "" unless a volume was copied much later than the backup began.
+func describeDelay(v server.BackupVolume, backup server.BackupInfo) string {
+	delay := v.Copied.Sub(backup.Created)
+	if !v.HasData() || delay < notableDelay {
+		return ""
+	}
+	return fmt.Sprintf("the data of %s is from %s, %s after the backup began", describe(v), v.Copied.Format(time.RFC3339), delay)
+}
+
 // PrintSaved reports a backup, with a line for each volume.
 func PrintSaved(out io.Writer, ui *terminal.Printer, info server.BackupInfo) error {
 	var text strings.Builder
@@ -45,6 +57,9 @@ func PrintSaved(out io.Writer, ui *terminal.Printer, info server.BackupInfo) err
 			fmt.Fprintf(&text, "copied %s: %s, with its pods paused for %s\n", describe(v), size, time.Duration(v.PausedMillis)*time.Millisecond)
 		case v.Method == server.MethodCopy:
 			fmt.Fprintf(&text, "copied %s: %s, with no pod to pause\n", describe(v), size)
+		}
+		if note := describeDelay(v, info); note != "" {
+			ui.Step("note", "%s", note)
 		}
 		if v.Warning != "" {
 			ui.Warnf("%s: %s", describe(v), terminal.Sanitize(v.Warning))

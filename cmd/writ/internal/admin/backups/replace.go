@@ -83,6 +83,9 @@ func (r *restorer) listReplacementWarnings(ctx context.Context, forecasts []fore
 		if warning := r.explainGeneratedValues(ctx, f); warning != "" {
 			warnings = append(warnings, warning)
 		}
+		if warning := describeDelay(f.saved, r.result.BackupInfo); warning != "" && f.writesData() {
+			warnings = append(warnings, warning)
+		}
 		if !f.writesData() || f.live.claim == nil {
 			continue
 		}

@@ -169,7 +169,7 @@ func (s *scheduler) load(ctx context.Context) error {
 
 	// A backup by hand in the destination does not show that a failing schedule works again.
 	trustsDestination := listErr == nil && record.Failure == "" && !records.Summary.Next.IsZero()
-	if trustsDestination {
+	if trustsDestination && !s.isCurrent(record, saved) {
 		adoptNewest(&record, saved)
 	}
 
@@ -192,6 +192,15 @@ func (s *scheduler) load(ctx context.Context) error {
 		s.ui.Step("note", "no backup is due; the last one is %s", record.LastFile)
 	}
 	return nil
+}
+
+// isCurrent reports whether the schedule's last backup still exists, and no later one is due.
+func (s *scheduler) isCurrent(record api.BackupSchedule, saved []entry) bool {
+	return containsFile(saved, record.LastFile) && s.schedule.Next(record.LastSuccess).After(s.now())
+}
+
+func containsFile(entries []entry, name string) bool {
+	return slices.ContainsFunc(entries, func(e entry) bool { return filepath.Base(e.path) == name })
 }
 
 // listSaved returns the complete backups of the schedule's kind, the newest first.
@@ -237,7 +246,7 @@ func (s *scheduler) listReplaced(records *backuprecord.Records, saved []entry) (
 		}
 
 		hasSamePath := other.Destination == s.identity.Destination && other.Volumes == s.Volumes
-		wroteHere := slices.ContainsFunc(saved, func(e entry) bool { return filepath.Base(e.path) == other.LastFile })
+		wroteHere := containsFile(saved, other.LastFile)
 		neverReachedBucket := s.target.bucket != "" && other.LastSuccess.IsZero() && other.Failure != ""
 		switch {
 		case hasSamePath && (wroteHere || neverReachedBucket):

@@ -349,7 +349,16 @@ func TestScheduleFollowsItsDestination(t *testing.T) {
 		t.Errorf("got %+v, want one schedule that is due at %s", records.Schedules, want)
 	}
 
-	check(t, os.Remove(l.saved[0].path))
+	own := records.Schedules[0]
+	l.now = l.now.Add(time.Hour)
+	check(t, l.newJob(Options{Path: o.Path}).runOnce(t.Context()))
+	if got := l.start(o).record; got.LastFile != own.LastFile {
+		t.Errorf("the schedule's last success is the manual backup %s", got.LastFile)
+	}
+
+	for _, b := range l.saved {
+		check(t, os.Remove(b.path))
+	}
 	l.start(o)
-	expectAttempts(2, "the loss of the only backup")
+	expectAttempts(3, "the loss of all backups")
 }

@@ -153,6 +153,9 @@ func (d disk) save(ctx context.Context, r saveRequest) (server.BackupInfo, error
 		file.Path = r.paths.incomplete
 	}
 	info, err := file.Save(explainingReader{stream})
+	if failure, ok := errors.AsType[*fs.PathError](err); ok && failure.Path == r.paths.incomplete {
+		failure.Path = r.paths.complete // The other name would suggest that a part was saved.
+	}
 	if err != nil {
 		return info, err
 	}

@@ -104,6 +104,10 @@ func (r *restorer) restoreVolume(ctx context.Context, saved server.BackupVolume,
 	}
 
 	if o.writesData() {
+		// A plan has shown this already.
+		if note := describeDelay(saved, r.result.BackupInfo); note != "" && !r.o.Replace && !r.o.isSet() {
+			r.ui.Step("note", "%s", note)
+		}
 		if err := r.recordLineage(ctx, o.Volume, saved); err != nil {
 			r.ui.Warnf("%s has the backup's data, but a later restore may not recognize that: %s", o.description, terminal.Sanitize(err.Error()))
 		}

@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -218,7 +219,8 @@ func (r *retirement) planVolume(v *corev1.PersistentVolume) {
 	if r.recovery != nil {
 		if saved, ok := r.recovery.FindData(v); ok {
 			r.saved = append(r.saved, saved)
-			r.addStep("restore %s on node %s as it was at %s; later changes are lost", volume.Describe(v), r.o.MoveVolumesTo, r.recovery.Backup().Created.Format(time.RFC3339))
+			copied := cmp.Or(saved.Copied, r.recovery.Backup().Created)
+			r.addStep("restore %s on node %s as it was at %s; later changes are lost", volume.Describe(v), r.o.MoveVolumesTo, copied.Format(time.RFC3339))
 			return
 		}
 	}
