@@ -1,9 +1,14 @@
 package consensus
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
+	"os"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -55,6 +60,9 @@ func (m *segmentMeta) Load(dir string) (types.PersistentState, error) {
 	}
 	sealed, indexStart, err := writer.Sealed()
 	last := writer.LastIndex()
+	if err == nil && sealed {
+		sealed, err = keepIndexIfWhole(dir, *tail, writer, int64(indexStart))
+	}
 	if err := errors.Join(err, writer.Close()); err != nil {
 		return state, fmt.Errorf("recover last segment: %w", err)
 	}
@@ -72,4 +80,46 @@ func (m *segmentMeta) Load(dir string) (types.PersistentState, error) {
 		return state, fmt.Errorf("list the segment after %d: %w", last, err)
 	}
 	return state, nil
+}
+
+// A segment's index is a frame header, followed by the offset of each entry.
+const frameHeaderSize, offsetSize = 8, 4
+
+// keepIndexIfWhole reports whether a segment's index locates all its recovered entries, and
+// otherwise cuts the index off. raft-wal calls a segment sealed as soon as it finds the header
+// of an index, even if a crash tore the append that wrote it.
+func keepIndexIfWhole(dir string, info types.SegmentInfo, writer types.SegmentWriter, indexStart int64) (isWhole bool, _ error) {
+	frames, ok := writer.(*segment.Writer)
+	if !ok {
+		return false, fmt.Errorf("unexpected segment writer %T", writer)
+	}
+
+	first := max(info.BaseIndex, info.MinIndex) // The earlier entries are compacted.
+	var want []byte
+	for index := first; index <= writer.LastIndex(); index++ {
+		offset, err := frames.OffsetForFrame(index)
+		if err != nil {
+			return false, err
+		}
+		want = binary.LittleEndian.AppendUint32(want, offset)
+	}
+
+	f, err := os.OpenFile(filepath.Join(dir, segment.FileName(info)), os.O_RDWR, 0)
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+
+	stored := make([]byte, len(want))
+	if _, err := f.ReadAt(stored, indexStart+offsetSize*int64(first-info.BaseIndex)); err != nil && err != io.EOF {
+		return false, err
+	}
+	if len(want) > 0 && bytes.Equal(stored, want) {
+		return true, nil
+	}
+
+	if err := f.Truncate(indexStart - frameHeaderSize); err != nil {
+		return false, err
+	}
+	return false, f.Sync()
 }

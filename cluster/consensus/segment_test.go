@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -14,6 +15,22 @@ import (
 // TestCrashBetweenSegments builds the directory that a process leaves when it
 // dies after its last append sealed a segment, before the next was listed.
 func TestCrashBetweenSegments(t *testing.T) {
+	checkCrashAtSeal(t, 0, 1)
+	checkCrashAtSeal(t, 0, 3)
+}
+
+// TestCrashWhileSealing also cuts off the end of that append, which has the segment's index.
+func TestCrashWhileSealing(t *testing.T) {
+	for _, lostBytes := range []int64{8, 16, 40, 64, 200} {
+		t.Run(fmt.Sprint(lostBytes), func(t *testing.T) {
+			checkCrashAtSeal(t, lostBytes, 1)
+			checkCrashAtSeal(t, lostBytes, 3)
+		})
+	}
+}
+
+// checkCrashAtSeal compacts the entries before first.
+func checkCrashAtSeal(t *testing.T, lostBytes int64, first uint64) {
 	dir, err := openDirectory(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -36,12 +53,24 @@ func TestCrashBetweenSegments(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	if first > 1 {
+		if err := l.WAL.DeleteRange(1, first-1); err != nil {
+			t.Fatal(err)
+		}
+	}
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
 	index = forgetRotation(t, path)
+	if lostBytes > 0 {
+		shortenLastSegment(t, path, lostBytes)
+		index--
+	}
 
 	l = open()
+	if last, err := l.LastIndex(); err != nil || last != index {
+		t.Fatalf("the log ends at %d, want %d: %v", last, index, err)
+	}
 	for range 20 {
 		index++
 		if err := l.StoreLog(&raft.Log{Index: index, Term: 1, Data: make([]byte, 5000)}); err != nil {
@@ -53,11 +82,28 @@ func TestCrashBetweenSegments(t *testing.T) {
 	}
 	l = open()
 	defer l.Close()
-	for i := uint64(1); i <= index; i++ {
+	for i := first; i <= index; i++ {
 		var got raft.Log
 		if err := l.GetLog(i, &got); err != nil || got.Index != i || len(got.Data) != 5000 {
 			t.Fatalf("entry %d is %d with %d bytes, %v", i, got.Index, len(got.Data), err)
 		}
+	}
+}
+
+func shortenLastSegment(t *testing.T, path string, lostBytes int64) {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(path, "*.wal"))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	last := files[len(files)-1]
+	info, err := os.Stat(last)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Truncate(last, info.Size()-lostBytes); err != nil {
+		t.Fatal(err)
 	}
 }
 
