@@ -115,6 +115,9 @@ func BenchmarkVolumeBackupPause(b *testing.B) {
 	if c.run("head -c 26 "+filepath.Join(c.findLedgerDir(), "files/aaaa")) == c.run("head -c 26 "+filepath.Join(harness.BinDir, "writ")) {
 		b.Error("the pod has changed no file")
 	}
+
+	// An exec that is cut off by the clean-up can keep its shim from answering.
+	c.run("kubectl delete statefulset app --cascade=foreground")
 }
 
 // BenchmarkVolumeBackupToS3 reports the peak memory of each process while a volume with
