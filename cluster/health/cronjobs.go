@@ -96,7 +96,8 @@ func describeCronJob(c *batchv1.CronJob, table *schedule.Schedule, runs cronRuns
 	state := periodic{lastSuccess: runs.lastSuccess}
 
 	// The times before an edit may not have been part of the schedule.
-	firstOpen := findDue(table, runs.lastSuccess, findLastEdit(&c.ObjectMeta))
+	edited := findLastEdit(&c.ObjectMeta)
+	firstOpen := findDue(table, runs.lastSuccess, edited)
 
 	var unsuccessful time.Time
 	if runs.runningSince.IsZero() {
@@ -115,7 +116,7 @@ func describeCronJob(c *batchv1.CronJob, table *schedule.Schedule, runs cronRuns
 		state.failure = "the run that was due at " + unsuccessful.UTC().Format(time.RFC3339) + " has left neither a success nor a Job"
 	}
 	if !state.due.IsZero() && hasUnknownZone(c, table, runs.lastScheduled) {
-		state.due = findDue(table, findLatest(runs.lastSuccess, runs.lastScheduled, findLastEdit(&c.ObjectMeta)).Add(maxZoneOffset)).Add(maxZoneOffset)
+		state.due = findDue(table, findLatest(runs.lastSuccess, runs.lastScheduled, edited).Add(maxZoneOffset)).Add(maxZoneOffset)
 	}
 	return state
 }

@@ -27,8 +27,6 @@ const (
 	// requestGrace is how long a request may take to reach the node after its claim was created.
 	requestGrace = 10 * time.Second
 	settleRetry  = 2 * time.Second
-	// instanceLabel names the provisioned instance that may use a claim.
-	instanceLabel = "app.kubernetes.io/instance"
 )
 
 var keptKey = object.Key{Kind: "Volumes", Name: "kept"}
@@ -74,10 +72,9 @@ func (t Volumes) createKeptClaim(ctx context.Context, v *corev1.PersistentVolume
 			Resources: corev1.VolumeResourceRequirements{Requests: kept.Spec.Capacity},
 		},
 	}
-	// An instance that the user declares with the new name can then start on the data.
-	if old.Labels[instanceLabel] == old.Name && len(name) <= validation.LabelValueMaxLength {
+	if volume.IsNamedAfterInstance(old) && len(name) <= validation.LabelValueMaxLength {
 		claim.Labels = maps.Clone(old.Labels)
-		claim.Labels[instanceLabel] = name
+		claim.Labels[volume.InstanceLabel] = name
 	}
 
 	createVolume, volumeErr := controller.CreateOperation(api.PersistentVolume, kept)

@@ -55,17 +55,26 @@ func (c *Copier) serveReceive(w http.ResponseWriter, r *http.Request, v *corev1.
 		return errors.Join(err, fmt.Errorf("%s exists on node %s and is never replaced; move it aside first", dir, c.node))
 	}
 	defer os.RemoveAll(staging)
-	err := errors.Join(os.RemoveAll(staging), createDir(staging))
-	if err == nil {
-		err = receiveVolume(deadlineReader{r.Body, http.NewResponseController(w)}, staging)
-	}
+	err := receiveIntoNewDir(deadlineReader{r.Body, http.NewResponseController(w)}, staging)
 	if err = errors.Join(err, r.Context().Err()); err == nil {
 		err = atomicfile.RenameTree(staging, dir) // os.Rename does not replace a directory
 	}
+	return c.explainFullDisk(err)
+}
+
+func (c *Copier) explainFullDisk(err error) error {
 	if atomicfile.IsDiskFull(err) {
 		return fmt.Errorf("the disk of node %s is full; free space on the file system of %s", c.node, c.dir)
 	}
 	return err
+}
+
+// receiveIntoNewDir first removes what an earlier transfer has left in dir.
+func receiveIntoNewDir(stream io.Reader, dir string) error {
+	if err := errors.Join(os.RemoveAll(dir), createDir(dir)); err != nil {
+		return err
+	}
+	return receiveVolume(stream, dir)
 }
 
 func receiveVolume(stream io.Reader, dir string) error {

@@ -62,18 +62,12 @@ func (c *Copier) serveReplace(w http.ResponseWriter, r *http.Request, v *corev1.
 	if err == nil {
 		err = c.swapVolume(ctx, v.Name, kept)
 	}
-	if atomicfile.IsDiskFull(err) {
-		return fmt.Errorf("the disk of node %s is full; free space on the file system of %s", c.node, c.dir)
-	}
-	return err
+	return c.explainFullDisk(err)
 }
 
 // stageVolume unpacks a stream durably, so that the pods need not wait for the disk.
 func stageVolume(stream io.Reader, dir string) error {
-	if err := errors.Join(os.RemoveAll(dir), createDir(dir)); err != nil {
-		return err
-	}
-	if err := receiveVolume(stream, dir); err != nil {
+	if err := receiveIntoNewDir(stream, dir); err != nil {
 		return err
 	}
 

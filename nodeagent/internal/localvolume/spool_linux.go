@@ -108,7 +108,9 @@ func (s *spool) countEntry(e *entry) error {
 
 func (s *spool) beginPass() {
 	s.pass++
-	s.copiedBytes, s.deferredBytes, s.indexBytes = 0, 0, 0
+	s.copiedBytes = 0
+	s.deferredBytes = 0
+	s.indexBytes = 0
 }
 
 // copyLive makes passes over the changing volumes for as long as they get clearly smaller.

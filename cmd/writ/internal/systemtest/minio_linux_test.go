@@ -67,10 +67,7 @@ func TestBackupToLockedMinIO(t *testing.T) {
 	}
 	l := newLab(t, t.TempDir())
 	l.startLockedMinIO(minio)
-	l.env = append(l.env, "KUBECONFIG="+filepath.Join(l.dir, "data/admin.kubeconfig"))
-	l.start("server", machine{}, "writ", "server", "--data=data", "--listen=127.0.0.1:6443")
-	l.await("serving", "cat server.log")
-	l.run("writ key new key")
+	l.startServerWithBackupKey()
 
 	const backup = " backup s3://locked/prod/ --volumes --key-file key --keep 2"
 	expectRestore := func(number string) {

@@ -55,6 +55,14 @@ func (l *lab) startSeaweedFS(weed string) {
 		"AWS_ACCESS_KEY_ID=tester", "AWS_SECRET_ACCESS_KEY=hunter2", "AWS_SESSION_TOKEN=", "AWS_CA_BUNDLE=")
 }
 
+// startServerWithBackupKey starts a server on loopback, and creates the key file "key".
+func (l *lab) startServerWithBackupKey() {
+	l.env = append(l.env, "KUBECONFIG="+filepath.Join(l.dir, "data/admin.kubeconfig"))
+	l.start("server", machine{}, "writ", "server", "--data=data", "--listen=127.0.0.1:6443")
+	l.await("serving", "cat server.log")
+	l.run("writ key new key")
+}
+
 func TestBackupToSeaweedFS(t *testing.T) {
 	testenv.RequireSuite(t, "s3")
 	weed := findSeaweedFS(t)
@@ -63,10 +71,7 @@ func TestBackupToSeaweedFS(t *testing.T) {
 	}
 	l := newLab(t, t.TempDir())
 	l.startSeaweedFS(weed)
-	l.env = append(l.env, "KUBECONFIG="+filepath.Join(l.dir, "data/admin.kubeconfig"))
-	l.start("server", machine{}, "writ", "server", "--data=data", "--listen=127.0.0.1:6443")
-	l.await("serving", "cat server.log")
-	l.run("writ key new key")
+	l.startServerWithBackupKey()
 
 	// The prefix has characters that a signature must escape.
 	const dir, escapedDir = "s3://backups/a+b=é/", "/backups/a%2Bb%3D%C3%A9/"

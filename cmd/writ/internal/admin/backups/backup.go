@@ -28,16 +28,10 @@ type Options struct {
 	Path, KeyFile string
 	Volumes       bool
 	Schedule      string
-	// Keep and the next three fields are the counts of an api.BackupRetention.
-	Keep                               int
-	KeepDaily, KeepWeekly, KeepMonthly int
+	Keep          api.BackupRetention
 }
 
-func (o Options) buildRetention() api.BackupRetention {
-	return api.BackupRetention{Last: o.Keep, Daily: o.KeepDaily, Weekly: o.KeepWeekly, Monthly: o.KeepMonthly}
-}
-
-func (o Options) prunes() bool { return o.buildRetention() != api.BackupRetention{} }
+func (o Options) prunes() bool { return o.Keep != api.BackupRetention{} }
 
 type job struct {
 	Options
@@ -86,7 +80,7 @@ func (j *job) prepare() (err error) {
 		return terminal.UsageError("--volumes needs --key-file; create a key with 'writ key new backup.key', and store it apart from the backups")
 	case j.target.bucket != "" && j.KeyFile == "":
 		return terminal.UsageError("a backup to S3 needs --key-file; create a key with 'writ key new backup.key', and store it apart from the backups")
-	case min(j.Keep, j.KeepDaily, j.KeepWeekly, j.KeepMonthly) < 0:
+	case min(j.Keep.Last, j.Keep.Daily, j.Keep.Weekly, j.Keep.Monthly) < 0:
 		return terminal.UsageError("--keep must not be negative, nor must --keep-daily, --keep-weekly or --keep-monthly")
 	case !j.target.isDir && (j.prunes() || j.Schedule != ""):
 		return terminal.Usagef("--keep and --schedule need a directory; write %s/ to create one", j.Path)
@@ -145,26 +139,36 @@ func (j *job) reportResult(outcome result) error {
 
 // backUp saves a backup, and then prunes its directory.
 func (j *job) backUp(ctx context.Context) result {
-	info, err := j.save(ctx)
-	if err != nil && info.File == "" && ctx.Err() != nil {
-		err = ctx.Err()
-	} else if atomicfile.IsDiskFull(err) {
-		err = fmt.Errorf("%w; free space there, or choose another place. Earlier backups are untouched", err)
+	dir, err := j.openDirectory(ctx)
+	if err != nil {
+		return result{err: explainSaveError(ctx, server.BackupInfo{}, err)}
 	}
 
-	outcome := result{info: info, isComplete: err == nil, err: err}
+	info, err := j.save(ctx, dir)
+	outcome := result{info: info, isComplete: err == nil, err: explainSaveError(ctx, info, err)}
 	if info.File != "" && j.prunes() {
-		if err := j.prune(ctx, info.File); err != nil {
+		if err := j.prune(ctx, dir, info.File); err != nil {
 			outcome.err = errors.Join(outcome.err, fmt.Errorf("the backup is saved, but the pruning failed: %w", err))
 		}
 	}
 	return outcome
 }
 
+func explainSaveError(ctx context.Context, info server.BackupInfo, err error) error {
+	switch {
+	case err != nil && info.File == "" && ctx.Err() != nil:
+		return ctx.Err()
+	case atomicfile.IsDiskFull(err):
+		return fmt.Errorf("%w; free space there, or choose another place. Earlier backups are untouched", err)
+	}
+	return err
+}
+
+// openDirectory sets only the storage if the target is a single file.
 func (j *job) openDirectory(ctx context.Context) (directory, error) {
 	store, err := j.target.openStorage(j.ui)
-	if err != nil {
-		return directory{}, err
+	if err != nil || !j.target.isDir {
+		return directory{store: store}, err
 	}
 
 	system, err := j.client.Get(ctx, api.Namespace.Key("", metav1.NamespaceSystem))
@@ -175,33 +179,29 @@ func (j *job) openDirectory(ctx context.Context) (directory, error) {
 }
 
 // save returns both results for an incomplete backup, which replaces no complete one.
-func (j *job) save(ctx context.Context) (info server.BackupInfo, err error) {
-	store, err := j.target.openStorage(j.ui)
-	if err != nil {
-		return info, err
-	}
-
+func (j *job) save(ctx context.Context, dir directory) (info server.BackupInfo, err error) {
 	request := saveRequest{open: j.client.OpenBackup, keyFile: j.KeyFile, withVolumes: j.Volumes}
 	if j.Volumes {
 		request.open = printNotices(j.ui, j.client.OpenBackupWithVolumes)
 	}
 
-	if request.paths, err = j.choosePaths(ctx); err != nil {
+	if j.target.isDir {
+		request.paths, err = dir.chooseNames(ctx, j.Volumes, j.now())
+	} else {
+		request.paths = j.chooseFileNames()
+	}
+	if err != nil {
 		return info, err
 	}
 
-	info, err = store.save(ctx, request)
+	info, err = dir.store.save(ctx, request)
 	if err == nil && j.Volumes {
 		err = checkVolumes(info)
 	}
 	return info, err
 }
 
-func (j *job) prune(ctx context.Context, saved string) error {
-	dir, err := j.openDirectory(ctx)
-	if err != nil {
-		return err
-	}
+func (j *job) prune(ctx context.Context, dir directory, saved string) error {
 	keep, err := j.readRetention(ctx)
 	if err != nil {
 		return err
@@ -212,18 +212,6 @@ func (j *job) prune(ctx context.Context, saved string) error {
 		j.ui.Step("deleted", "%s", path)
 	}
 	return err
-}
-
-func (j *job) choosePaths(ctx context.Context) (targetPaths, error) {
-	if !j.target.isDir {
-		return j.chooseFileNames(), nil
-	}
-
-	dir, err := j.openDirectory(ctx)
-	if err != nil {
-		return targetPaths{}, err
-	}
-	return dir.chooseNames(ctx, j.Volumes, j.now())
 }
 
 func (j *job) chooseFileNames() targetPaths {

@@ -228,7 +228,7 @@ func TestBucketRetention(t *testing.T) {
 		l.send(http.MethodPut, path, "some text")
 	}
 
-	latest := l.mustBackUp(Options{Path: testDir, Volumes: true, Keep: 2})
+	latest := l.mustBackUp(Options{Path: testDir, Volumes: true, Keep: api.BackupRetention{Last: 2}})
 	_, err := l.backUp(t.Context(), Options{Path: testDir + "notes"})
 	expectFailure(t, err, "is not a backup")
 	l.expectObjects(append(others, files[3], files[3]+completeSuffix, latest, latest+completeSuffix)...)
@@ -246,7 +246,7 @@ func TestBucketRetention(t *testing.T) {
 
 func TestFailedBackupChangesNoObject(t *testing.T) {
 	l := newBucketLab(t)
-	targets := []Options{{Path: testDir, Keep: 1}, {Path: testDir + "single"}}
+	targets := []Options{{Path: testDir, Keep: api.BackupRetention{Last: 1}}, {Path: testDir + "single"}}
 	for _, path := range []string{testDir, testDir, testDir, testDir + "single"} {
 		l.mustBackUp(Options{Path: path})
 	}
@@ -293,7 +293,7 @@ func TestFailedListingPrunesNothing(t *testing.T) {
 
 	// Only the listings after the new backup fail.
 	l.fault.Store(&fault{func(r *http.Request) bool { return isLaterPage(r) && len(l.readObjects()) > 4 }, refuse(503, "SlowDown")})
-	third, err := l.backUp(t.Context(), Options{Path: testDir, Keep: 1})
+	third, err := l.backUp(t.Context(), Options{Path: testDir, Keep: api.BackupRetention{Last: 1}})
 	expectFailure(t, err, "no older backup was deleted")
 	l.expectObjects(addMarkers(first, second, third)...)
 
@@ -344,7 +344,7 @@ func TestLeftoversOfKilledRuns(t *testing.T) {
 	}
 	l.send(http.MethodPost, testDir+"writ-0000000a-000001-20200101T000000Z.full.backup?uploads", "")
 
-	l.expectObjects(append(addMarkers(l.mustBackUp(Options{Path: testDir, Keep: 1})), running, foreign)...)
+	l.expectObjects(append(addMarkers(l.mustBackUp(Options{Path: testDir, Keep: api.BackupRetention{Last: 1}})), running, foreign)...)
 	if uploads := l.listUnfinished(); strings.Contains(uploads, "20200101") || strings.Count(uploads, "<Upload>") != 2 {
 		t.Errorf("the unfinished uploads are %s", uploads)
 	}

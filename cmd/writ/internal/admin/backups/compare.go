@@ -121,12 +121,17 @@ func (r *restorer) releaseClaim(ctx context.Context, claim string) error {
 		return nil
 	}
 
+	err := r.annotate(ctx, parseClaimKey(claim), api.AnnotationHeld, "")
+	if apierrors.IsNotFound(err) {
+		return nil
+	}
+	return err
+}
+
+// annotate repeats controller.Annotate after write conflicts.
+func (r *restorer) annotate(ctx context.Context, key object.Key, name, value string) error {
 	for {
-		err := controller.Annotate(ctx, r.client, parseClaimKey(claim), api.AnnotationHeld, "")
-		if apierrors.IsNotFound(err) {
-			return nil
-		}
-		if !apierrors.IsConflict(err) {
+		if err := controller.Annotate(ctx, r.client, key, name, value); !apierrors.IsConflict(err) {
 			return err
 		}
 	}

@@ -9,11 +9,9 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/uuid"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/server"
 	"github.com/writ-dev/writ/cluster/volume"
 )
@@ -76,10 +74,5 @@ func (r *restorer) formatSource(saved server.BackupVolume) string {
 // recordLineage notes on a volume that it has received the saved data.
 func (r *restorer) recordLineage(ctx context.Context, name string, saved server.BackupVolume) error {
 	source := fmt.Sprintf("%s from %s@%d as %s", r.formatSource(saved), findDataID(saved.Volume), r.result.Revision, uuid.NewUUID())
-	for {
-		err := controller.Annotate(ctx, r.client, api.PersistentVolume.Key("", name), volume.SourceAnnotation, source)
-		if !apierrors.IsConflict(err) {
-			return err
-		}
-	}
+	return r.annotate(ctx, api.PersistentVolume.Key("", name), volume.SourceAnnotation, source)
 }

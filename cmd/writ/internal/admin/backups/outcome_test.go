@@ -31,7 +31,7 @@ func TestDecideOutcome(t *testing.T) {
 
 	claim := &corev1.PersistentVolumeClaim{}
 	deleting := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{DeletionTimestamp: &metav1.Time{Time: created}}}
-	instance := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{instanceLabel: "db"}}}
+	instance := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{volume.InstanceLabel: "db"}}}
 
 	same, other := newUsedVolume("saved", ""), newUsedVolume("other", "")
 	unmounted, moving := newUsedVolume("other", ""), newUsedVolume("other", "")

@@ -56,7 +56,7 @@ func (j *job) recordManual(ctx context.Context, outcome result) error {
 
 // identify returns the record of a schedule with the job's options, which has not run yet.
 func (j *job) identify() (api.BackupSchedule, error) {
-	record := api.BackupSchedule{Volumes: j.Volumes, Schedule: j.Schedule, Keep: j.buildRetention()}
+	record := api.BackupSchedule{Volumes: j.Volumes, Schedule: j.Schedule, Keep: j.Keep}
 	if j.target.bucket != "" {
 		record.Destination = j.target.path
 		record.Host = s3.ReadEndpointHost(os.Getenv)
@@ -79,7 +79,7 @@ func (j *job) identify() (api.BackupSchedule, error) {
 
 // readRetention adds to the job's retention what the schedules of its destination keep.
 func (j *job) readRetention(ctx context.Context) (api.BackupRetention, error) {
-	keep := j.buildRetention()
+	keep := j.Keep
 	records, err := backuprecord.Read(ctx, j.client)
 	if records == nil {
 		return keep, err

@@ -177,12 +177,12 @@ func (l *scheduleLab) pass(d time.Duration, services []*service) {
 // listPromised computes from the whole history what a retention must have kept.
 func listPromised(history []savedBackup, o Options) (paths []string) {
 	const day = 24 * time.Hour
-	for _, b := range history[max(0, len(history)-max(1, o.Keep)):] {
+	for _, b := range history[max(0, len(history)-max(1, o.Keep.Last)):] {
 		paths = append(paths, b.path)
 	}
 
 	// The zero time is a Monday.
-	for length, count := range map[time.Duration]int{day: o.KeepDaily, 7 * day: o.KeepWeekly} {
+	for length, count := range map[time.Duration]int{day: o.Keep.Daily, 7 * day: o.Keep.Weekly} {
 		firsts := slices.CompactFunc(slices.Clone(history), func(a, b savedBackup) bool { return a.time.Truncate(length).Equal(b.time.Truncate(length)) })
 		for _, b := range firsts[max(0, len(firsts)-count):] {
 			paths = append(paths, b.path)
@@ -224,8 +224,8 @@ func TestSchedulesKeepTheirPromises(t *testing.T) {
 func runScheduleHistory(t *testing.T, random *rand.Rand) {
 	l := newScheduleLab(t)
 	services := []*service{
-		{options: Options{Path: t.TempDir() + "/", Volumes: true, Schedule: "@daily", KeepDaily: 3, KeepWeekly: 2}},
-		{options: Options{Path: t.TempDir() + "/", Volumes: true, Schedule: "30 2,14 * * *", Keep: 2, KeepDaily: 2}},
+		{options: Options{Path: t.TempDir() + "/", Volumes: true, Schedule: "@daily", Keep: api.BackupRetention{Daily: 3, Weekly: 2}}},
+		{options: Options{Path: t.TempDir() + "/", Volumes: true, Schedule: "30 2,14 * * *", Keep: api.BackupRetention{Last: 2, Daily: 2}}},
 	}
 	for _, s := range services {
 		s.process = &scheduler{job: l.newJob(s.options)}
@@ -249,7 +249,7 @@ func runScheduleHistory(t *testing.T, random *rand.Rand) {
 			_ = killed.reportResult(killed.backUp(t.Context()))
 			s.process = nil
 		case action < 11:
-			manual := Options{Path: s.options.Path, Volumes: true, Keep: random.IntN(2)}
+			manual := Options{Path: s.options.Path, Volumes: true, Keep: api.BackupRetention{Last: random.IntN(2)}}
 			_ = l.newJob(manual).runOnce(t.Context()) // It fails while the volume is lost.
 		}
 		if isLost && random.IntN(3) == 0 || random.IntN(12) == 0 {
@@ -306,7 +306,7 @@ func TestRetiredScheduleIsNoProblem(t *testing.T) {
 
 func TestScheduleOfEarlierReleaseContinues(t *testing.T) {
 	l := newScheduleLab(t)
-	o := Options{Path: t.TempDir(), Keep: 1}
+	o := Options{Path: t.TempDir(), Keep: api.BackupRetention{Last: 1}}
 	check(t, l.newJob(o).runOnce(t.Context()))
 	check(t, backuprecord.Update(t.Context(), l.cluster, func(records *backuprecord.Records) error {
 		records.Summary.Next = l.now.Add(-3 * time.Hour)

@@ -94,14 +94,14 @@ func TestKillBetweenUploadAndMarker(t *testing.T) {
 
 	// A backup without volumes supersedes no full backup, but an old marker without a backup goes.
 	l.send(http.MethodPut, testDir+"writ-"+d.cluster+"-000004-20200101T000000Z.full.backup"+completeSuffix, markerText)
-	objects := l.mustBackUp(Options{Path: testDir, Keep: 1})
+	objects := l.mustBackUp(Options{Path: testDir, Keep: api.BackupRetention{Last: 1}})
 	l.expectObjects(append(addMarkers(good, objects), old, recent)...)
 	if !strings.Contains(objects, "-000005-") {
 		t.Errorf("the next backup is %s", objects)
 	}
 
 	// The recent upload could belong to a concurrent run, and it takes no place of --keep.
-	full := l.mustBackUp(Options{Path: testDir, Volumes: true, Keep: 2})
+	full := l.mustBackUp(Options{Path: testDir, Volumes: true, Keep: api.BackupRetention{Last: 2}})
 	l.expectObjects(append(addMarkers(good, objects, full), recent)...)
 }
 
@@ -111,7 +111,7 @@ func TestFailedReadBackKeepsObjectUnmarked(t *testing.T) {
 
 	for i, handle := range []http.HandlerFunc{l.cutDownload, refuse(503, "SlowDown")} {
 		l.fault.Store(&fault{l.isReadBack, handle})
-		_, err := l.backUp(t.Context(), Options{Path: testDir, Keep: 1})
+		_, err := l.backUp(t.Context(), Options{Path: testDir, Keep: api.BackupRetention{Last: 1}})
 		expectFailure(t, err, "is unverified because it could not be read back")
 		if objects := l.readObjects(); len(objects) != 3+i {
 			t.Errorf("the bucket has %v", objects)
@@ -148,7 +148,7 @@ func TestDownloadedBucket(t *testing.T) {
 	}
 	l.expectRestore(dir, full, "-000002-.*incomplete", "-000003-.*unverified")
 
-	local := filepath.Base(l.mustBackUp(Options{Path: dir, Volumes: true, Keep: 1}))
+	local := filepath.Base(l.mustBackUp(Options{Path: dir, Volumes: true, Keep: api.BackupRetention{Last: 1}}))
 	l.expectRestore(dir, local)
 	if names, err := (disk{}).list(t.Context(), dir); !slices.Equal(names, []string{path.Base(unverified), local, local + completeSuffix}) {
 		t.Errorf("the directory has %q: %v", names, err)
@@ -206,7 +206,7 @@ func TestRetentionRefusesDeletion(t *testing.T) {
 	first := l.mustBackUp(Options{Path: testDir})
 	l.fault.Store(&fault{func(r *http.Request) bool { return r.Method == http.MethodDelete }, refuse(403, "RetentionPolicyNotMet")})
 
-	second, err := l.backUp(t.Context(), Options{Path: testDir, Keep: 1})
+	second, err := l.backUp(t.Context(), Options{Path: testDir, Keep: api.BackupRetention{Last: 1}})
 	expectFailure(t, err, "the bucket's retention forbids")
 	l.expectObjects(addMarkers(first, second)...)
 }

@@ -20,9 +20,6 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 )
 
-// instanceLabel names the provisioned instance that may use a claim.
-const instanceLabel = "app.kubernetes.io/instance"
-
 // restoredPrefix begins the name of a volume that a restore creates.
 const restoredPrefix = "restored-"
 
@@ -269,8 +266,8 @@ func linkClaim(v *corev1.PersistentVolume, node, name string, old *corev1.Persis
 
 	claim := copyClaim(old, v.Name)
 	claim.Name = name
-	if claim.Labels[instanceLabel] == old.Name {
-		claim.Labels[instanceLabel] = name // so that a Dependency of that name starts on the data
+	if volume.IsNamedAfterInstance(old) {
+		claim.Labels[volume.InstanceLabel] = name
 	}
 	return claim
 }
