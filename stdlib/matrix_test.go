@@ -233,6 +233,16 @@ func (t twin) text(s spec, more ...string) string {
 	return strings.Join(slices.Sorted(maps.Values(fields)), ", ")
 }
 
+// drawSpec makes a random choice for each field. The fields are sorted, so that the
+// seed alone decides the result.
+func (t twin) drawSpec(random *rand.Rand) spec {
+	drawn := spec{}
+	for _, field := range slices.Sorted(maps.Keys(t.good)) {
+		drawn[field] = random.IntN(len(t.good[field])+1) - 1
+	}
+	return drawn
+}
+
 // pairs makes specs in which every two choices of two fields are together.
 func (t twin) pairs(random *rand.Rand) []spec {
 	type choice struct {
@@ -256,10 +266,7 @@ func (t twin) pairs(random *rand.Rand) []spec {
 		if !left[p] {
 			continue
 		}
-		s := spec{}
-		for _, f := range fields {
-			s[f] = random.IntN(len(t.good[f])+1) - 1
-		}
+		s := t.drawSpec(random)
 		s[p[0].field], s[p[1].field] = p[0].value, p[1].value
 		for i, a := range fields {
 			for _, b := range fields[i+1:] {
@@ -333,26 +340,47 @@ func TestMatrixOfBad(t *testing.T) {
 	testenv.RequireSuite(t, "slow")
 	for _, tw := range twins {
 		t.Run(tw.cue, func(t *testing.T) {
-			random := rand.New(rand.NewPCG(3, 4))
-			for _, field := range slices.Sorted(maps.Keys(tw.bad)) {
-				for _, value := range tw.bad[field] {
-					bad := fmt.Sprintf("%q: %s", field, value)
-					among := spec{}
-					for f := range tw.good {
-						among[f] = random.IntN(len(tw.good[f])+1) - 1
-					}
-					text := tw.text(among, bad)
-					_, _, cueErr, jsonnetErr := tw.render(t, map[string]string{"web": text})
-					for language, err := range map[string]error{"CUE": cueErr, "Jsonnet": jsonnetErr} {
-						if err == nil {
-							t.Errorf("%s accepts %s in {%s}", language, bad, text)
-						} else if !strings.Contains(err.Error(), field) {
-							t.Errorf("%s does not name %s: %v", language, bad, err)
-						}
+			for seed := range testenv.ChooseRounds(1, 10) {
+				random := rand.New(rand.NewPCG(seed, 4))
+				for _, field := range slices.Sorted(maps.Keys(tw.bad)) {
+					for _, value := range tw.bad[field] {
+						bad := fmt.Sprintf("%q: %s", field, value)
+						tw.checkMistake(t, tw.text(tw.drawSpec(random), bad), field)
 					}
 				}
 			}
 		})
+	}
+}
+
+// TestMistakesThatCrashCUE has specs on which CUE 0.17 panics while it shares values.
+// Whether it does depends on the order of evaluation, and so on every option.
+func TestMistakesThatCrashCUE(t *testing.T) {
+	app := production.with("App", "app", nil, nil, nil)
+	for _, mistake := range []struct {
+		field, value string
+		among        spec
+	}{
+		{"autoscale", `{"max": 2, "cpus": 1}`, spec{"podSecurity": 0, "ingress": 1}},
+		{"autoscale", `{"max": 0}`, spec{"podSecurity": 0, "ingress": 1, "rbac": 1}},
+		{"ingress", `{"host": "a", "pth": "/"}`, spec{"podSecurity": 0, "initContainers": 0, "sidecars": 1}},
+	} {
+		bad := fmt.Sprintf("%q: %s", mistake.field, mistake.value)
+		app.checkMistake(t, app.text(mistake.among, bad), mistake.field)
+	}
+}
+
+// checkMistake requires that both languages reject a spec and name the wrong field.
+func (t twin) checkMistake(tb testing.TB, text, field string) {
+	tb.Helper()
+
+	_, _, cueErr, jsonnetErr := t.render(tb, map[string]string{"web": text})
+	for language, err := range map[string]error{"CUE": cueErr, "Jsonnet": jsonnetErr} {
+		if err == nil {
+			tb.Errorf("%s accepts the wrong %s in {%s}", language, field, text)
+		} else if !strings.Contains(err.Error(), field) {
+			tb.Errorf("%s does not name %s in {%s}: %v", language, field, text, err)
+		}
 	}
 }
 

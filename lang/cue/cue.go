@@ -65,7 +65,6 @@ package cue
 
 import (
 	"context"
-	"fmt"
 
 	"cuelang.org/go/cue"
 	"cuelang.org/go/cue/build"
@@ -97,6 +96,9 @@ type reuse struct {
 
 func eval(ctx context.Context, p lang.Program, k reuse) (*lang.Result, error) {
 	r, l, err := evalOnce(ctx, p, k, !p.Cover)
+	if !p.Cover && isCrash(err) {
+		return nil, explainCrash(ctx, p, err)
+	}
 	if p.Cover && (err != nil || len(r.Faults) > 0) { // perhaps only because nothing is shared
 		again, _, errAgain := evalOnce(ctx, p, k, true)
 		if err != nil || (errAgain == nil && len(again.Faults) < len(r.Faults)) {
@@ -117,11 +119,7 @@ func evalOnce(ctx context.Context, p lang.Program, k reuse, share bool) (result 
 	// CUE panics on some faulty programs instead of reporting them.
 	defer func() {
 		if r := recover(); r != nil {
-			result, err = nil, diag.List{{
-				Code: "CUE000", Pos: diag.Position{File: p.Entry},
-				Message: fmt.Sprintf("the CUE evaluator failed: %v", r),
-				Hint:    "this is a bug in the evaluator; report it with this program",
-			}}
+			result, err = nil, describeCrash(p, r)
 		}
 	}()
 	if err := ctx.Err(); err != nil {

@@ -54,7 +54,7 @@ func (x *Outliner) Outline(p lang.Program) (lang.Outline, error) {
 func (x *Outliner) load(p lang.Program) (o lang.Outline, reads []lang.Read, err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = diag.Errorf(diag.Position{File: p.Entry}, "CUE000", "the CUE loader failed: %v", r)
+			err = diag.Errorf(diag.Position{File: p.Entry}, codeCrash, "the CUE loader failed: %v", r)
 		}
 		if err != nil {
 			x.kept = nil // what a failure left behind is not known
