@@ -33,6 +33,8 @@ type Records struct {
 	Summary api.BackupRecord
 	// Schedules are sorted by their [ID].
 	Schedules []api.BackupSchedule
+	// HasDamagedSchedule reports whether Schedules lacks a record that could not be read.
+	HasDamagedSchedule bool
 }
 
 // IsRecord reports whether an object is one of the records.
@@ -52,7 +54,7 @@ func Read(ctx context.Context, c api.Client) (*Records, error) {
 	records, damaged := decode(stored)
 	var errs error
 	for _, name := range damaged {
-		remedy := fmt.Sprintf("run 'kubectl delete configmap %s -n kube-system', and restart its schedule", name)
+		remedy := fmt.Sprintf("restart its schedule, or run 'kubectl delete configmap %s -n kube-system' if the schedule has ended", name)
 		if name == api.BackupRecordName {
 			remedy = "run 'writ backup' to replace it"
 		}
@@ -150,6 +152,7 @@ func decode(stored map[string]*corev1.ConfigMap) (_ *Records, damaged []string) 
 			records.Schedules = append(records.Schedules, schedule)
 		default:
 			damaged = append(damaged, name)
+			records.HasDamagedSchedule = records.HasDamagedSchedule || name != api.BackupRecordName
 		}
 	}
 	return &records, damaged

@@ -84,6 +84,9 @@ func (j *job) readRetention(ctx context.Context) (api.BackupRetention, error) {
 	if records == nil {
 		return keep, err
 	}
+	if records.HasDamagedSchedule {
+		return keep, fmt.Errorf("it is unknown which backups a schedule keeps, so none was deleted: %w", err)
+	}
 
 	for _, s := range records.Schedules {
 		isOwn := j.schedule != nil && backuprecord.ID(s) == backuprecord.ID(j.identity)

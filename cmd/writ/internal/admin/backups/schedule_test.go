@@ -304,6 +304,47 @@ func TestRetiredScheduleIsNoProblem(t *testing.T) {
 	l.expectProblems()
 }
 
+func (l *scheduleLab) damageRecord(name string) {
+	o, err := l.cluster.Get(l.t.Context(), api.ConfigMap.Key(metav1.NamespaceSystem, name))
+	check(l.t, err)
+
+	record, err := api.Decode[corev1.ConfigMap](o)
+	check(l.t, err)
+
+	record.Data[api.BackupRecordKey] = "{"
+	operation, err := controller.UpdateOperation(api.ConfigMap, record)
+	check(l.t, err)
+
+	_, err = l.cluster.Transact(l.t.Context(), api.Transaction{Operations: []api.Operation{operation}})
+	check(l.t, err)
+}
+
+func TestUnknownRetentionPrunesNothing(t *testing.T) {
+	l := newScheduleLab(t)
+	scheduled := Options{Path: t.TempDir(), Schedule: "@daily", Keep: api.BackupRetention{Daily: 7}}
+	manual := Options{Path: scheduled.Path, Keep: api.BackupRetention{Last: 1}}
+	expectFiles := func(want int) {
+		t.Helper()
+		if files, _ := filepath.Glob(filepath.Join(scheduled.Path, "*.backup")); len(files) != want {
+			t.Errorf("got the backups %q, want %d", files, want)
+		}
+	}
+
+	name := api.BackupSchedulePrefix + backuprecord.ID(l.start(scheduled).identity)
+	l.damageRecord(name)
+	l.now = l.now.Add(time.Hour)
+	err := l.newJob(manual).runOnce(t.Context())
+	expectFiles(2)
+	expectFailure(t, err, name+" is damaged")
+
+	// A restart repairs the schedule's record, and the summary has no retention.
+	l.start(scheduled)
+	l.damageRecord(api.BackupRecordName)
+	l.now = l.now.Add(time.Hour)
+	check(t, l.newJob(manual).runOnce(t.Context()))
+	expectFiles(2)
+}
+
 func TestScheduleOfEarlierReleaseContinues(t *testing.T) {
 	l := newScheduleLab(t)
 	o := Options{Path: t.TempDir(), Keep: api.BackupRetention{Last: 1}}
