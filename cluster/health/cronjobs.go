@@ -47,8 +47,8 @@ func (s workloadSet) addSchedules(f *WorkloadFacts, now time.Time) {
 		w := s.get(key)
 		switch {
 		case w.failure.code != "":
-		case failed != "":
-			w.failure = fault{"JobFailed", failed, suggestCronRetry(c.Namespace, c.Name, "cronjob/"+c.Name)}
+		case failed != "": // Only --since reads the logs of a deleted Job.
+			w.failure = fault{"JobFailed", failed, suggestCronRetry(c.Namespace, c.Name, "cronjob/"+c.Name+" --since 7d")}
 		case overdue != "" && !runs.runningSince.IsZero():
 			w.failure = fault{scheduleOverdue, overdue, SuggestDescribe("cronjob", c.Namespace, c.Name) + ", and delete the Job that has not ended; activeDeadlineSeconds limits a run"}
 		case overdue != "":
@@ -144,7 +144,7 @@ func findLastEdit(m *metav1.ObjectMeta) time.Time {
 	return edited
 }
 
-// suggestCronRetry takes the argument of 'writ logs' in logs.
+// suggestCronRetry takes the arguments of 'writ logs' in logs.
 func suggestCronRetry(namespace, name, logs string) string {
 	return fmt.Sprintf("read 'writ logs %s -n %s', then run 'kubectl create job NAME --from cronjob/%s -n %[2]s' or wait for the next run", logs, namespace, name)
 }
