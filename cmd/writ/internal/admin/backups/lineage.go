@@ -60,6 +60,12 @@ func continuesBackup(v *corev1.PersistentVolume, saved server.BackupVolume, back
 	return source.parent == findDataID(saved.Volume) && source.revision >= backup.Revision
 }
 
+// hasReceived reports whether the last restore to v brought the saved data of this backup.
+func hasReceived(v *corev1.PersistentVolume, saved server.BackupVolume, backup server.BackupInfo) bool {
+	source := readLineage(v)
+	return source.parent == findDataID(saved.Volume) && source.revision == backup.Revision
+}
+
 // isMeantFor reports whether v is the saved volume, or a restore has prepared it for the data of
 // the saved claim, of this backup or another.
 func isMeantFor(v *corev1.PersistentVolume, saved server.BackupVolume) bool {

@@ -2,6 +2,8 @@ package backups
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -177,6 +179,23 @@ func (r *restorer) suggestCommand(saved server.BackupVolume, flags ...string) st
 		return "use --claim with a backup in which it was bound"
 	}
 	return "run: " + r.formatCommand(saved, flags...)
+}
+
+// suggestRetry names only the unfinished claim of a replacement, because the same command
+// would replace the finished claims again.
+func (r *restorer) suggestRetry(saved server.BackupVolume) string {
+	if r.o.Replace {
+		return "to try again, " + r.suggestCommand(saved, "--replace")
+	}
+	return "run this command again"
+}
+
+// describeCause does not blame the server for the user's interrupt.
+func describeCause(ctx context.Context, err error) string {
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return "the restore was interrupted"
+	}
+	return fmt.Sprint(err)
 }
 
 var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)

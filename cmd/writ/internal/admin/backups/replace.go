@@ -15,7 +15,8 @@ import (
 )
 
 // replaceData swaps the saved data for a claim's present data, which becomes a new claim.
-func (r *restorer) replaceData(ctx context.Context, claim *corev1.PersistentVolumeClaim, o VolumeOutcome, write func(io.Writer) error) VolumeOutcome {
+func (r *restorer) replaceData(ctx context.Context, f forecast, write func(io.Writer) error) VolumeOutcome {
+	o, claim := f.VolumeOutcome, f.live.claim
 	name, err := r.chooseKeptName(ctx, claim)
 	if err != nil {
 		return o.leaveOut("%v", err)
@@ -30,9 +31,9 @@ func (r *restorer) replaceData(ctx context.Context, claim *corev1.PersistentVolu
 	// The server deletes the new claim once it knows that the node has not swapped the data.
 	kept, findErr := findObject[corev1.PersistentVolumeClaim](ctx, r.client, api.PersistentVolumeClaim.Key(claim.Namespace, name))
 	if findErr == nil && (kept == nil || kept.DeletionTimestamp != nil) {
-		return o.leaveOut("%v; its data is unchanged", err)
+		return o.leaveOut("%s; its data is unchanged; %s", describeCause(ctx, err), r.suggestRetry(f.saved))
 	}
-	return o.leaveOut("%v; run this command again: no data is lost, and the claim %s stays only if it has received the present data", err, name)
+	return o.leaveOut("%s; no data is lost, and the claim %s stays only if it has received the present data; %s", describeCause(ctx, err), name, r.suggestRetry(f.saved))
 }
 
 // chooseKeptName returns an unused name, which does not end like the name of a StatefulSet's claim.
@@ -88,6 +89,10 @@ func (r *restorer) listReplacementWarnings(ctx context.Context, forecasts []fore
 		}
 		if !f.writesData() || f.live.claim == nil {
 			continue
+		}
+
+		if f.Outcome == Replaced && hasReceived(f.live.volume, f.saved, r.result.BackupInfo) {
+			warnings = append(warnings, f.description+" has already received this backup, so the new claim will not have the data from before that restore; keep any earlier claim with -replaced- in its name")
 		}
 
 		for _, pod := range f.Pods {

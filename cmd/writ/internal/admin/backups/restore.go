@@ -228,7 +228,9 @@ func (r *restorer) restoreClaim(ctx context.Context, file server.BackupSource, s
 func (r *restorer) confirmClaim(ctx context.Context, f forecast) error {
 	fmt.Fprintf(r.o.PlanOutput, "restore from %s into %s:\n", r.result.Created.Format(time.RFC3339), r.client.URL())
 	fmt.Fprintf(r.o.PlanOutput, "  %s: %s\n", f.description, describeWrite(f.VolumeOutcome))
-	for _, warning := range r.listReplacementWarnings(ctx, []forecast{f}) {
+
+	forecasts := []forecast{f}
+	for _, warning := range slices.Concat(r.listReplacementWarnings(ctx, forecasts), r.listEarlierBackupWarnings(ctx, forecasts)) {
 		r.ui.Warnf("%s", terminal.Sanitize(warning))
 	}
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 	"time"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/backuprecord"
+	"github.com/writ-dev/writ/cluster/seal"
 )
 
 const (
@@ -173,6 +175,12 @@ func (s *scheduler) load(ctx context.Context) error {
 		adoptNewest(&record, saved)
 	}
 
+	if containsFile(saved, record.LastFile) && s.lacksKeyOf(ctx, record.LastFile) {
+		s.ui.Warnf("the key file does not open the last backup, %s, so a new backup is due; the earlier backups need their old key", record.LastFile)
+		record.LastSuccess = time.Time{}
+		record.LastFile = ""
+	}
+
 	now := s.now().UTC().Truncate(time.Second)
 	record.Due = now
 	if !record.LastSuccess.IsZero() {
@@ -197,6 +205,31 @@ func (s *scheduler) load(ctx context.Context) error {
 // isCurrent reports whether the schedule's last backup still exists, and no later one is due.
 func (s *scheduler) isCurrent(record api.BackupSchedule, saved []entry) bool {
 	return containsFile(saved, record.LastFile) && s.schedule.Next(record.LastSuccess).After(s.now())
+}
+
+// lacksKeyOf reports whether a backup of the destination is known to need another key file.
+func (s *scheduler) lacksKeyOf(ctx context.Context, name string) bool {
+	dir, err := s.openDirectory(ctx)
+	if err != nil {
+		return false
+	}
+	file, err := dir.store.newSource(ctx, dir.store.join(dir.path, name), s.KeyFile).Open()
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+
+	if s.KeyFile == "" {
+		const headSize = 64
+		head, _ := io.ReadAll(io.LimitReader(file, headSize))
+		return seal.IsStream(head)
+	}
+
+	keys, err := seal.OpenFile(s.KeyFile)
+	if err == nil {
+		_, _, err = keys.NewReader(file)
+	}
+	return errors.Is(err, seal.ErrNoKey)
 }
 
 func containsFile(entries []entry, name string) bool {

@@ -20,6 +20,7 @@ import (
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/health"
 	"github.com/writ-dev/writ/cluster/schedule"
+	"github.com/writ-dev/writ/cluster/seal"
 	"github.com/writ-dev/writ/cluster/server"
 	"github.com/writ-dev/writ/cluster/volume"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
@@ -343,6 +344,38 @@ func TestUnknownRetentionPrunesNothing(t *testing.T) {
 	l.now = l.now.Add(time.Hour)
 	check(t, l.newJob(manual).runOnce(t.Context()))
 	expectFiles(2)
+}
+
+func TestScheduleNeedsBackupThatItsKeyOpens(t *testing.T) {
+	for _, path := range []string{t.TempDir(), testDir} {
+		l := newScheduleLab(t)
+		o := Options{Path: path, Schedule: "@daily"}
+		restart := func(want int, change string) {
+			t.Helper()
+			l.now = l.now.Add(time.Minute)
+			l.start(o)
+			if l.attempts != want {
+				t.Errorf("%s: got %d backups after %s, want %d", path, l.attempts, change, want)
+			}
+		}
+		restart(1, "the first start")
+
+		_, err := seal.Rotate(l.keyFile)
+		check(t, err)
+		restart(1, "a rotation, which keeps the old key")
+
+		l.keyFile = filepath.Join(t.TempDir(), "new.key")
+		_, err = seal.CreateFile(l.keyFile)
+		check(t, err)
+		restart(2, "the loss of the key file")
+		restart(2, "no change")
+
+		l.keyFile = ""
+		if path != testDir { // A bucket needs a key.
+			restart(3, "the end of the encryption")
+			restart(3, "no change")
+		}
+	}
 }
 
 func TestScheduleOfEarlierReleaseContinues(t *testing.T) {

@@ -75,7 +75,7 @@ func (r *restorer) restoreVolumes(ctx context.Context, file server.BackupSource,
 	})
 	for _, saved := range pending {
 		if !isDone[saved.Name] {
-			r.recordOutcome(VolumeOutcome{Claim: saved.Claim, description: describe(saved)}.leaveOut("%v; run this command again", err))
+			r.recordOutcome(VolumeOutcome{Claim: saved.Claim, description: describe(saved)}.leaveOut("%s; %s", describeCause(ctx, err), r.suggestRetry(saved)))
 		}
 	}
 }
@@ -93,10 +93,10 @@ func (r *restorer) restoreVolume(ctx context.Context, saved server.BackupVolume,
 	o := f.VolumeOutcome
 	switch o.Outcome {
 	case Replaced:
-		o = r.replaceData(ctx, f.live.claim, o, write)
+		o = r.replaceData(ctx, f, write)
 	case Restored:
 		if err := r.client.RestoreVolume(ctx, o.Volume, write); err != nil {
-			o = o.leaveOut("%v; its pods wait until this command is run again", err)
+			o = o.leaveOut("%s; its pods wait for the data; %s", describeCause(ctx, err), r.suggestRetry(saved))
 		}
 	}
 
