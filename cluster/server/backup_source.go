@@ -33,6 +33,16 @@ func IsBackup(r io.Reader) (bool, error) {
 	return false, in.failure
 }
 
+// NeedsOtherKeyFile reports whether the backup is known not to open with KeyFile. It reads
+// only the start.
+func (b BackupSource) NeedsOtherKeyFile() (needsOther bool) {
+	_ = b.read(func(r *sourceReader, keys *seal.Ring) error { // Nothing is known of an unreadable backup.
+		needsOther = backup.NeedsOtherKeys(r, keys)
+		return nil
+	})
+	return needsOther
+}
+
 func (b BackupSource) read(use func(*sourceReader, *seal.Ring) error) error {
 	keys, err := openBackupKeys(b.KeyFile)
 	if err != nil {

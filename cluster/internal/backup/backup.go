@@ -127,13 +127,25 @@ func OpenSections(r io.Reader, keys *seal.Ring) (*section.Reader, error) {
 	return sections, err
 }
 
+var (
+	errEncrypted    = errors.New("the backup is encrypted; pass its key file with --key-file")
+	errNotEncrypted = errors.New("the file is not encrypted; omit --key-file")
+)
+
+// NeedsOtherKeys reports whether [Read] would refuse r because of the keys, which may be nil.
+// It reads only the start.
+func NeedsOtherKeys(r io.Reader, keys *seal.Ring) bool {
+	_, _, err := open(r, keys)
+	return errors.Is(err, seal.ErrNoKey) || errors.Is(err, errEncrypted) || errors.Is(err, errNotEncrypted)
+}
+
 func open(r io.Reader, keys *seal.Ring) (_ *bufio.Reader, format int, err error) {
 	if keys != nil {
 		var encrypted bool
 		if r, encrypted, err = keys.NewReader(r); err != nil {
 			return nil, 0, err
 		} else if !encrypted {
-			return nil, 0, errors.New("the file is not encrypted; omit --key-file")
+			return nil, 0, errNotEncrypted
 		}
 	}
 	in := bufio.NewReaderSize(r, maxLine)
@@ -188,7 +200,7 @@ func readFormat(in *bufio.Reader) (int, error) {
 	case len(line) == 0:
 		return 0, errors.New("the file is empty")
 	case seal.IsStream(line):
-		return 0, errors.New("the backup is encrypted; pass its key file with --key-file")
+		return 0, errEncrypted
 	case !ok && strings.HasPrefix(text, "\x1f\x8b"):
 		return 0, errors.New("the file is compressed with gzip; decompress it first")
 	case ok && strings.Contains(text, "\r"):

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"slices"
 	"time"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/backuprecord"
-	"github.com/writ-dev/writ/cluster/seal"
 )
 
 const (
@@ -159,7 +157,12 @@ func (s *scheduler) load(ctx context.Context) error {
 		s.ui.Warnf("%v", err)
 	}
 
-	saved, listErr := s.listSaved(ctx)
+	var saved []entry
+	dir, listErr := s.openDirectory(ctx)
+	if listErr == nil {
+		saved, listErr = s.listSaved(ctx, dir)
+	}
+
 	record := s.identity
 	previous, isKnown := records.Find(backuprecord.ID(record))
 	if records.HasUnnamedSchedule() {
@@ -175,8 +178,8 @@ func (s *scheduler) load(ctx context.Context) error {
 		adoptNewest(&record, saved)
 	}
 
-	if containsFile(saved, record.LastFile) && s.lacksKeyOf(ctx, record.LastFile) {
-		s.ui.Warnf("the key file does not open the last backup, %s, so a new backup is due; the earlier backups need their old key", record.LastFile)
+	if containsFile(saved, record.LastFile) && dir.store.newSource(ctx, dir.store.join(dir.path, record.LastFile), s.KeyFile).NeedsOtherKeyFile() {
+		s.ui.Warnf("the key file does not open the last backup, %s, so a new backup is due; restore the earlier backups with the key file that they had, if any", record.LastFile)
 		record.LastSuccess = time.Time{}
 		record.LastFile = ""
 	}
@@ -207,41 +210,12 @@ func (s *scheduler) isCurrent(record api.BackupSchedule, saved []entry) bool {
 	return containsFile(saved, record.LastFile) && s.schedule.Next(record.LastSuccess).After(s.now())
 }
 
-// lacksKeyOf reports whether a backup of the destination is known to need another key file.
-func (s *scheduler) lacksKeyOf(ctx context.Context, name string) bool {
-	dir, err := s.openDirectory(ctx)
-	if err != nil {
-		return false
-	}
-	file, err := dir.store.newSource(ctx, dir.store.join(dir.path, name), s.KeyFile).Open()
-	if err != nil {
-		return false
-	}
-	defer file.Close()
-
-	if s.KeyFile == "" {
-		const headSize = 64
-		head, _ := io.ReadAll(io.LimitReader(file, headSize))
-		return seal.IsStream(head)
-	}
-
-	keys, err := seal.OpenFile(s.KeyFile)
-	if err == nil {
-		_, _, err = keys.NewReader(file)
-	}
-	return errors.Is(err, seal.ErrNoKey)
-}
-
 func containsFile(entries []entry, name string) bool {
 	return slices.ContainsFunc(entries, func(e entry) bool { return filepath.Base(e.path) == name })
 }
 
 // listSaved returns the complete backups of the schedule's kind, the newest first.
-func (s *scheduler) listSaved(ctx context.Context) ([]entry, error) {
-	dir, err := s.openDirectory(ctx)
-	if err != nil {
-		return nil, err
-	}
+func (s *scheduler) listSaved(ctx context.Context, dir directory) ([]entry, error) {
 	entries, err := dir.list(ctx)
 	if err != nil {
 		return nil, err

@@ -364,7 +364,8 @@ func TestScheduleNeedsBackupThatItsKeyOpens(t *testing.T) {
 		check(t, err)
 		restart(1, "a rotation, which keeps the old key")
 
-		l.keyFile = filepath.Join(t.TempDir(), "new.key")
+		newKeyFile := filepath.Join(t.TempDir(), "new.key")
+		l.keyFile = newKeyFile
 		_, err = seal.CreateFile(l.keyFile)
 		check(t, err)
 		restart(2, "the loss of the key file")
@@ -374,6 +375,9 @@ func TestScheduleNeedsBackupThatItsKeyOpens(t *testing.T) {
 		if path != testDir { // A bucket needs a key.
 			restart(3, "the end of the encryption")
 			restart(3, "no change")
+
+			l.keyFile = newKeyFile
+			restart(4, "the start of the encryption")
 		}
 	}
 }
