@@ -87,23 +87,23 @@ func (d directory) chooseNames(ctx context.Context, withVolumes bool, now time.T
 }
 
 // findLatest returns the newest full backup, or without one the newest of the objects.
-// newer holds the backups that it passed over.
-func (d directory) findLatest(ctx context.Context) (path string, newer []entry, _ error) {
+// newer holds the backups that it passed over, and older the rest.
+func (d directory) findLatest(ctx context.Context) (path string, newer, older []entry, _ error) {
 	entries, err := d.listWithUnverified(ctx)
 	if err != nil {
-		return "", nil, err
+		return "", nil, nil, err
 	}
 
 	if slices.ContainsFunc(entries, func(e entry) bool { return e.cluster != entries[0].cluster }) {
-		return "", nil, fmt.Errorf("%s has backups of several clusters; name a file", d.path)
+		return "", nil, nil, fmt.Errorf("%s has backups of several clusters; name a file", d.path)
 	}
 	for _, kind := range []string{kindFull, kindObjects} {
 		if i := slices.IndexFunc(entries, func(e entry) bool { return e.kind == kind }); i >= 0 {
-			return entries[i].path, entries[:i], nil
+			return entries[i].path, entries[:i], entries[i+1:], nil
 		}
 	}
 	if len(entries) > 0 {
-		return "", nil, fmt.Errorf("%s has no complete backup; name a file, such as %s, which is %s", d.path, entries[0].path, entries[0].kind)
+		return "", nil, nil, fmt.Errorf("%s has no complete backup; name a file, such as %s, which is %s", d.path, entries[0].path, entries[0].kind)
 	}
-	return "", nil, fmt.Errorf("%s has no complete backup; name a file", d.path)
+	return "", nil, nil, fmt.Errorf("%s has no complete backup; name a file", d.path)
 }

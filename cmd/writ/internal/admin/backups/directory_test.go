@@ -44,7 +44,7 @@ func TestRetention(t *testing.T) {
 		save(ours, kind)
 	}
 	expect(ours, "7o 6i 5i 3f 2f")
-	if latest, newer, err := ours.findLatest(t.Context()); !strings.Contains(latest, "-000003-") || len(newer) != 3 {
+	if latest, newer, _, err := ours.findLatest(t.Context()); !strings.Contains(latest, "-000003-") || len(newer) != 3 {
 		t.Errorf("the latest is %s, after %v: %v", latest, newer, err)
 	}
 	save(theirs, kindFull)
@@ -52,7 +52,7 @@ func TestRetention(t *testing.T) {
 	save(ours, kindFull)
 	expect(ours, "9f 8f 7o")
 	expect(theirs, "1f")
-	if _, _, err := (directory{store: disk{}, path: path}).findLatest(t.Context()); err == nil {
+	if _, _, _, err := (directory{store: disk{}, path: path}).findLatest(t.Context()); err == nil {
 		t.Error("a directory of two clusters has a latest backup")
 	}
 }

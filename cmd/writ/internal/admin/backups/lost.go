@@ -19,7 +19,7 @@ type Recovery struct {
 
 // OpenRecovery verifies a backup, and changes nothing. It uses Path, KeyFile and Node of the options.
 func OpenRecovery(ctx context.Context, ui *terminal.Printer, c *client.Client, o RestoreOptions) (*Recovery, error) {
-	file, err := findSource(ctx, ui, o)
+	file, _, err := findSource(ctx, ui, o)
 	if err != nil {
 		return nil, err
 	}

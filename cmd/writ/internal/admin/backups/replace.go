@@ -108,7 +108,7 @@ func (r *restorer) listReplacementWarnings(ctx context.Context, forecasts []fore
 			warnings = append(warnings, fmt.Sprintf("%s was saved with version %s of its server, which version %s may not open; restore it with --as, and start an instance of version %[2]s on that claim", f.description, was, is))
 		}
 	}
-	return warnings
+	return append(warnings, r.listEarlierBackupWarnings(forecasts)...)
 }
 
 func readDataVersion(saved server.BackupVolume) string {

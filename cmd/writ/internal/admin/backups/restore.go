@@ -100,7 +100,7 @@ func Restore(ctx context.Context, ui *terminal.Printer, connect func() (*client.
 	if err := o.validate(); err != nil {
 		return result, err
 	}
-	file, err := findSource(ctx, ui, o)
+	file, older, err := findSource(ctx, ui, o)
 	if err != nil {
 		return result, err
 	}
@@ -121,7 +121,7 @@ func Restore(ctx context.Context, ui *terminal.Printer, connect func() (*client.
 		return result, err
 	}
 
-	r := &restorer{o: o, ui: ui, client: c, result: RestoreResult{BackupInfo: info}, rebound: map[string]bool{}}
+	r := &restorer{o: o, ui: ui, client: c, result: RestoreResult{BackupInfo: info}, rebound: map[string]bool{}, older: older}
 	defer r.warnOfNodes()
 
 	if o.isSet() {
@@ -228,9 +228,7 @@ func (r *restorer) restoreClaim(ctx context.Context, file server.BackupSource, s
 func (r *restorer) confirmClaim(ctx context.Context, f forecast) error {
 	fmt.Fprintf(r.o.PlanOutput, "restore from %s into %s:\n", r.result.Created.Format(time.RFC3339), r.client.URL())
 	fmt.Fprintf(r.o.PlanOutput, "  %s: %s\n", f.description, describeWrite(f.VolumeOutcome))
-
-	forecasts := []forecast{f}
-	for _, warning := range slices.Concat(r.listReplacementWarnings(ctx, forecasts), r.listEarlierBackupWarnings(ctx, forecasts)) {
+	for _, warning := range r.listReplacementWarnings(ctx, []forecast{f}) {
 		r.ui.Warnf("%s", terminal.Sanitize(warning))
 	}
 

@@ -60,14 +60,15 @@ func (l location) openStorage(ui *terminal.Printer) (storage, error) {
 }
 
 // findSource returns the backup that the options name, or the latest in their directory.
-func findSource(ctx context.Context, ui *terminal.Printer, o RestoreOptions) (source server.BackupSource, _ error) {
+// older has the directory's earlier backups, the newest first.
+func findSource(ctx context.Context, ui *terminal.Printer, o RestoreOptions) (source server.BackupSource, older []entry, _ error) {
 	from, err := parseLocation(o.Path)
 	if err != nil {
-		return source, err
+		return source, nil, err
 	}
 	store, err := from.openStorage(ui)
 	if err != nil {
-		return source, err
+		return source, nil, err
 	}
 	if !from.isDir && from.bucket != "" {
 		if names, _ := store.list(ctx, from.path+"/"); len(names) > 0 { // Reading it reports any failure.
@@ -75,16 +76,16 @@ func findSource(ctx context.Context, ui *terminal.Printer, o RestoreOptions) (so
 		}
 	}
 	if !from.isDir {
-		return store.newSource(ctx, from.path, o.KeyFile), nil
+		return store.newSource(ctx, from.path, o.KeyFile), nil, nil
 	}
 
-	path, newer, err := directory{store: store, path: from.path}.findLatest(ctx)
+	path, newer, older, err := directory{store: store, path: from.path}.findLatest(ctx)
 	if err != nil {
-		return source, err
+		return source, nil, err
 	}
 	ui.Step("using", "%s", path)
 	warnOfNewer(ui, newer)
-	return store.newSource(ctx, path, o.KeyFile), nil
+	return store.newSource(ctx, path, o.KeyFile), older, nil
 }
 
 // warnOfNewer names each backup whose name may hide why a restore passed over it.

@@ -34,6 +34,8 @@ type restorer struct {
 	agents []api.NodeHealth
 	// rebound has the saved volumes whose claims a plan gives a retained volume instead.
 	rebound map[string]bool
+	// older has the directory's backups before the chosen backup. It is empty if the user named a file.
+	older []entry
 }
 
 // forecast is the outcome that a saved volume would have now.
