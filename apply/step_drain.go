@@ -16,6 +16,7 @@ import (
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/podstate"
 )
 
 // A pod that stops still finishes its requests. What it calls, and the rules that let it, are
@@ -172,14 +173,16 @@ func (r *Run) findOldPods(ctx context.Context, pending []ObjectPlan) (old oldPod
 
 		for _, o := range pods {
 			pod, err := api.Decode[corev1.Pod](o)
-			if err != nil || pod.Status.Phase != corev1.PodRunning || pod.DeletionTimestamp != nil && !isInGracePeriod(pod) {
+			if err != nil || pod.Status.Phase != corev1.PodRunning {
 				continue
 			}
 
 			switch workload := findPodWorkload(o, sets, workloads[namespace]); {
 			case workload == nil && !isAbandoned(o, sets):
-			case workload == nil, pod.DeletionTimestamp != nil:
-				old.stopping = o.Key()
+			case pod.DeletionTimestamp != nil:
+				if r.awaitsDeletedPod(pod) {
+					old.stopping = o.Key()
+				}
 			case slices.ContainsFunc(pending, func(x ObjectPlan) bool { return x.Key == workload.Key }):
 				old.retiring[findOwnerKey(*workload)] = o.Key()
 				old.last = o.Key()
@@ -235,5 +238,14 @@ func (r *Run) listForDrain(ctx context.Context, kind api.Kind, namespace string)
 	return nil, nil
 }
 
-// isInGracePeriod bounds the wait for a deleted pod, since that of a lost node is never removed.
-func isInGracePeriod(pod *corev1.Pod) bool { return time.Now().Before(pod.DeletionTimestamp.Time) }
+// awaitsDeletedPod reports whether the Run still waits for a node to confirm that a pod has ended.
+// A lost node never confirms that, so the Run goes on with a warning once the pod is overdue.
+func (r *Run) awaitsDeletedPod(pod *corev1.Pod) bool {
+	if !podstate.IsOverdue(pod, time.Now()) {
+		return true
+	}
+
+	r.warnOnce(fmt.Sprintf("node %s has not confirmed the end of %s, whose grace period is over; if the pod still runs, it may lose its connections",
+		pod.Spec.NodeName, api.Pod.Key(pod.Namespace, pod.Name)))
+	return false
+}

@@ -66,7 +66,7 @@ func (r *Run) listOldPods(ctx context.Context) (pending []Progress, _ error) {
 		}
 
 		for _, pod := range pods {
-			if needsRolloutPolicy(pod) {
+			if r.needsRolloutPolicy(pod) {
 				const message = "it is stopping or lacks Writ's labels, and nothing is enforced until it has ended; if it stays, delete it and apply again"
 				pending = append(pending, Progress{Key: pod.Key(), Status: converge.Status{State: converge.Moving, Reason: "OldPod", Message: message}})
 			}
@@ -99,14 +99,14 @@ func (r *Run) listPodsOf(ctx context.Context, namespace string, workloads map[st
 	return pods, nil
 }
 
-func needsRolloutPolicy(o object.Object) bool {
+func (r *Run) needsRolloutPolicy(o object.Object) bool {
 	pod, err := api.Decode[corev1.Pod](o)
 	if err != nil || podstate.Ended(pod) {
 		return false
 	}
 
 	if pod.DeletionTimestamp != nil {
-		return isInGracePeriod(pod)
+		return r.awaitsDeletedPod(pod)
 	}
 	return lower.FindRelease(o) == ""
 }

@@ -88,8 +88,8 @@ func isBetweenCrashes(last *corev1.ContainerStateTerminated, restarts int32, now
 
 // isInTransition reports whether a pod has only just been created or told to stop.
 func isInTransition(p *corev1.Pod, now time.Time) bool {
-	if p.DeletionTimestamp != nil { // the end of its grace period
-		return now.Sub(p.DeletionTimestamp.Time) < time.Minute
+	if p.DeletionTimestamp != nil {
+		return !podstate.IsOverdue(p, now)
 	}
 	return !podstate.Ended(p) && !podstate.IsReady(p) && now.Sub(p.CreationTimestamp.Time) < startGrace
 }

@@ -17,6 +17,13 @@ func Ended(p *corev1.Pod) bool {
 	return p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed
 }
 
+// IsOverdue reports whether the grace period of a deleted pod ended at least a minute ago.
+// Until then the pod may still run: a node counts the period from when it learns of the
+// deletion, and a busy node is late. The pod of a lost node stays overdue for good.
+func IsOverdue(p *corev1.Pod, now time.Time) bool {
+	return p.DeletionTimestamp != nil && now.Sub(p.DeletionTimestamp.Time) >= time.Minute
+}
+
 // MarkDisrupted sets the condition DisruptionTarget, which says that the cluster
 // ends the pod through no fault of its own. The first cause stays.
 func MarkDisrupted(s *corev1.PodStatus, reason, message string, now time.Time) {

@@ -127,7 +127,7 @@ func (c *cluster) runPods(ctx context.Context, events <-chan api.Event) {
 		switch {
 		case pod.DeletionTimestamp != nil && !isStopping[uid]:
 			isStopping[uid] = true
-			c.tasks.Go(func() { c.stopPod(ctx, event.Object) })
+			c.tasks.Go(func() { c.stopPod(ctx, event.Object, pod.DeletionTimestamp.Time) })
 		case hasCondition(pod, api.ConditionGranted) && !isStarted[uid]:
 			isStarted[uid] = true
 			c.tasks.Go(func() { c.startPod(ctx, event.Object) })
@@ -135,8 +135,14 @@ func (c *cluster) runPods(ctx context.Context, events <-chan api.Event) {
 	}
 }
 
-func (c *cluster) stopPod(ctx context.Context, pod object.Object) {
-	if sleep.For(ctx, c.chooseDelay(15*time.Second)) {
+// stopPod removes a pod after a random time. One pod in five outlives its grace period, as on a busy node.
+func (c *cluster) stopPod(ctx context.Context, pod object.Object, endOfGrace time.Time) {
+	delay := c.chooseDelay(15 * time.Second)
+	if delay > 12*time.Second {
+		delay += time.Until(endOfGrace)
+	}
+
+	if sleep.For(ctx, delay) {
 		_, _ = c.client.DeleteWith(ctx, pod.Key(), registry.DeleteOptions{UID: pod.Meta().UID, GracePeriodSeconds: new(int64(0))}) // it may be gone
 	}
 }

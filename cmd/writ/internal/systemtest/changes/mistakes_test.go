@@ -20,6 +20,7 @@ var mistakes = []mistake{
 	{"a Service switches before its new pods are ready", "order/switch.go", "g.delaySwitch(s, served)", ""},
 	{"old pods lose their access with the commit", "order/narrow.go", "g.keepAccess(c)", ""},
 	{"old pods lose the port that they call", "order/narrow.go", "g.keepPort(s, port)", ""},
+	{"a pod has ended once its grace period is over", "../step_drain.go", "podstate.IsOverdue(pod, time.Now())", "podstate.IsOverdue(pod, time.Now().Add(time.Minute))"},
 	{"a hook starts before its needs are met", "order/hook.go", "p.addNeeds(h)", "_ = h"},
 	{"a consumer moves to other data without consent", "custody/custody.go", "len(d.Successors) > 0 || isAbandoned", "isAbandoned"},
 	{"a renamed consumer needs consent to keep its data", "custody/matching.go", "s.Store.id != store.id", "(s.Store.id != store.id || s.consumer != use.consumer)"},

@@ -220,7 +220,7 @@ func (s *session) runCommit(ctx context.Context, next Commit) {
 
 	err := s.deploy(ctx, s.client, commit)
 	s.rivals.Wait()
-	time.Sleep(20 * time.Second) // the stopping pods end
+	time.Sleep(time.Minute) // the stopping pods end
 	synctest.Wait()
 
 	s.withJudge(func(j *judge) {
