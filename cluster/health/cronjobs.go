@@ -113,7 +113,7 @@ func describeCronJob(c *batchv1.CronJob, table *schedule.Schedule, runs cronRuns
 	}
 
 	if !unsuccessful.IsZero() {
-		state.failure = "the run that was due at " + unsuccessful.UTC().Format(time.RFC3339) + " has left neither a success nor a Job"
+		state.failure = "the run that was due at " + unsuccessful.UTC().Format(time.RFC3339) + " did not succeed, and has no Job that says why"
 	}
 	if !state.due.IsZero() && hasUnknownZone(c, table, runs.lastScheduled) {
 		state.due = findDue(table, findLatest(runs.lastSuccess, runs.lastScheduled, edited).Add(maxZoneOffset)).Add(maxZoneOffset)

@@ -106,7 +106,9 @@ func (j *job) prepareTarget() (err error) {
 	isLocal := j.target.bucket == ""
 	switch {
 	case isLocal && j.target.isDir:
-		err = atomicfile.MkdirAll(j.Path, atomicfile.Options{Mode: 0o700})
+		if err := atomicfile.MkdirAll(j.Path, atomicfile.Options{Mode: 0o700}); err != nil {
+			return fmt.Errorf("no backup was started, because the directory %s cannot be created: %w; choose a directory that you can write to", j.Path, err)
+		}
 	case isLocal:
 		err = server.BackupFile{Path: j.Path}.CheckReplaceable()
 	}

@@ -69,6 +69,7 @@ func (r *restorer) restoreObjects(ctx context.Context, file server.BackupSource)
 
 	r.result.Plan = plan
 	plan.Warnings = append(plan.Warnings, r.listReplacementWarnings(ctx, forecasts)...)
+	plan.Warnings = append(plan.Warnings, r.listEarlierBackupWarnings(volumes)...)
 
 	if err := r.confirmPlan(plan, images, forecasts); err != nil {
 		return err

@@ -95,7 +95,7 @@ func (j *job) readRetention(ctx context.Context) (api.BackupRetention, error) {
 		}
 
 		if merged := mergeRetention(keep, s.Keep); merged != keep {
-			j.ui.Step("note", "the backups that the schedule %s keeps stay too", backuprecord.ID(s))
+			j.ui.Step("note", "the --keep flags of the schedule %s apply too", backuprecord.ID(s))
 			keep = merged
 		}
 	}

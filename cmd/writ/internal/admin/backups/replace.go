@@ -92,7 +92,7 @@ func (r *restorer) listReplacementWarnings(ctx context.Context, forecasts []fore
 		}
 
 		if f.Outcome == Replaced && hasReceived(f.live.volume, f.saved, r.result.BackupInfo) {
-			warnings = append(warnings, f.description+" has already received this backup, so the new claim will not have the data from before that restore; keep any earlier claim with -replaced- in its name")
+			warnings = append(warnings, f.description+" has already received this backup; its present data is kept again, but if that restore replaced data, only the -replaced- claim of that restore has it")
 		}
 
 		for _, pod := range f.Pods {
@@ -108,7 +108,7 @@ func (r *restorer) listReplacementWarnings(ctx context.Context, forecasts []fore
 			warnings = append(warnings, fmt.Sprintf("%s was saved with version %s of its server, which version %s may not open; restore it with --as, and start an instance of version %[2]s on that claim", f.description, was, is))
 		}
 	}
-	return append(warnings, r.listEarlierBackupWarnings(forecasts)...)
+	return warnings
 }
 
 func readDataVersion(saved server.BackupVolume) string {

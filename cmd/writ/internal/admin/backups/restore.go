@@ -140,6 +140,10 @@ func Restore(ctx context.Context, ui *terminal.Printer, connect func() (*client.
 	if err != nil {
 		return result, err
 	}
+	for _, warning := range r.listEarlierBackupWarnings(volumes) {
+		ui.Warnf("%s", terminal.Sanitize(warning))
+	}
+
 	if o.Volumes {
 		err = r.restoreAll(ctx, file)
 	} else {

@@ -70,7 +70,7 @@ func (d *drainer) retire(ctx context.Context) (Result, error) {
 		}
 	}
 	if len(r.steps) == 0 {
-		return Result{}, fmt.Errorf("the cluster has no node %s, and no volume on it; for a machine that had only a server, run 'writ server remove ADDRESS'", d.result.Node)
+		return Result{}, fmt.Errorf("the cluster has no node %s, and no volume on it, so it is retired already or the name is wrong; for a machine that had only a server, run 'writ server remove ADDRESS'", d.result.Node)
 	}
 
 	fmt.Fprintf(d.ui.Err, "retire the lost machine %s:\n  %s\n", d.result.Node, strings.Join(r.steps, "\n  "))
