@@ -10,7 +10,7 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-// status says how far an environment got. docs/clusters.md explains the values.
+// status says how far an environment got. docs/choosing-a-cluster.md explains the values.
 type status string
 
 const (
