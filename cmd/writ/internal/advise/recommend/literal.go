@@ -9,7 +9,6 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"k8s.io/apimachinery/pkg/api/resource"
 
-	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -60,10 +59,4 @@ func encodeLike(original, text []byte) ([]byte, error) {
 		return append([]byte("\uFEFF"), text...), nil
 	}
 	return text, nil
-}
-
-// isVendored reports whether a file is a copy that a tool would restore.
-func isVendored(file string, text []byte) bool {
-	file = "/" + file
-	return strings.Contains(file, "/vendor/") || strings.Contains(file, "/cue.mod/") || bytes.HasPrefix(text, []byte(lang.VendoredHeader))
 }

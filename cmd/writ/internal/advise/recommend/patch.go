@@ -1,18 +1,12 @@
 package recommend
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"maps"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/cmd/writ/internal/advise/proof"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
@@ -21,16 +15,16 @@ import (
 
 // Patch holds the edits that are proven to change only their own fields.
 type Patch struct {
-	root string
-	// originals has the content of the files that were read, by their names in root.
-	originals map[string][]byte
-	edits     []edit
+	editor *proof.Editor
+	edits  []edit
+	// draft is the project with the edits, or nil if there are none.
+	draft *proof.Draft
 }
 
 // Prepare sets the source of each value of a rendered environment. A proposal that cannot
 // be written gets the state that says why. Prepare changes no file.
 func Prepare(ctx context.Context, source *project.Project, e project.Environment, values []*Value) (*Patch, error) {
-	p := &Patch{root: source.Root, originals: map[string][]byte{}}
+	p := &Patch{editor: proof.NewEditor(source)}
 	var asked []*Value
 	var questions []why.Question
 	for _, v := range values {
@@ -62,12 +56,12 @@ func Prepare(ctx context.Context, source *project.Project, e project.Environment
 		}
 	}
 	for _, v := range values {
-		v.Source = locate.From(p.root)(v.Source)
+		v.Source = locate.From(source.Root)(v.Source)
 	}
 	if len(candidates) == 0 {
 		return p, nil
 	}
-	return p, p.proveEdits(ctx, source, e.Spec.Name, candidates)
+	return p, p.proveEdits(ctx, e.Spec.Name, candidates)
 }
 
 // locateValue sets the source of a value, and returns its edit if it is a proposal with a literal.
@@ -81,7 +75,7 @@ func (p *Patch) locateValue(v *Value, steps []why.Step) (found edit, ok bool) {
 		text, err := p.readText(step.Pos.File)
 		if e, isLiteral := findLiteral(v, text, step.Pos); err != nil {
 			reason = err.Error()
-		} else if isVendored(step.Pos.File, text) {
+		} else if proof.IsVendored(step.Pos.File, text) {
 			reason = "the value comes from the vendored file " + step.Pos.File
 		} else if isLiteral {
 			found, ok, v.Source = e, true, step.Pos
@@ -96,60 +90,47 @@ func (p *Patch) locateValue(v *Value, steps []why.Step) (found edit, ok bool) {
 }
 
 func (p *Patch) readText(file string) ([]byte, error) {
-	if _, ok := p.originals[file]; !ok {
-		root, err := os.OpenRoot(p.root)
-		if err != nil {
-			return nil, err
-		}
-		defer root.Close()
-		data, err := lang.ReadSource(root.FS(), file)
-		if err != nil {
-			return nil, err
-		}
-		p.originals[file] = data
-	}
-	return lang.DecodeText(p.originals[file]), nil
+	data, err := p.editor.ReadOriginal(file)
+	return lang.DecodeText(data), err
 }
 
 // applyEdits returns the new content of the files that the edits are in.
-func (p *Patch) applyEdits(edits []edit) (files map[string][]byte, err error) {
-	files = map[string][]byte{}
-	for _, e := range slices.SortedFunc(slices.Values(edits), func(a, b edit) int { return cmp.Compare(b.start, a.start) }) {
-		text, ok := files[e.file]
-		if !ok {
-			text = lang.DecodeText(p.originals[e.file])
-		}
-		files[e.file] = slices.Concat(text[:e.start], []byte(e.text), text[e.end:])
+func (p *Patch) applyEdits(edits []edit) (map[string][]byte, error) {
+	byFile := map[string][]edit{}
+	for _, e := range edits {
+		byFile[e.file] = append(byFile[e.file], e)
 	}
-	for file, text := range files {
-		if files[file], err = encodeLike(p.originals[file], text); err != nil {
+
+	files := map[string][]byte{}
+	for file, edits := range byFile {
+		original, err := p.editor.ReadOriginal(file)
+		if err != nil {
+			return nil, err
+		}
+
+		// The last edit goes first, so that the offsets of the others stay valid.
+		slices.SortFunc(edits, func(a, b edit) int { return cmp.Compare(b.start, a.start) })
+		text := lang.DecodeText(original)
+		for _, e := range edits {
+			text = slices.Concat(text[:e.start], []byte(e.text), text[e.end:])
+		}
+
+		if files[file], err = encodeLike(original, text); err != nil {
 			return nil, fmt.Errorf("encode %s: %w", file, err)
 		}
 	}
 	return files, nil
 }
 
-// Write replaces the files, and marks their values as written. If one cannot be replaced,
-// it restores the others.
-func (p *Patch) Write() error {
-	files, err := p.applyEdits(p.edits)
-	if err != nil {
+// Write replaces all of the edited files or none, and marks their values as written.
+func (p *Patch) Write(ctx context.Context) error {
+	if p.draft == nil {
+		return nil
+	}
+	if err := p.editor.Save(ctx, p.draft); err != nil {
 		return err
 	}
-	names := slices.Sorted(maps.Keys(files))
-	for _, name := range names {
-		if data, err := os.ReadFile(filepath.Join(p.root, name)); err != nil || !bytes.Equal(data, p.originals[name]) {
-			return fmt.Errorf("%s has changed since it was read; nothing was written", name)
-		}
-	}
-	for i, name := range names {
-		if err := atomicfile.WriteFile(filepath.Join(p.root, name), files[name], atomicfile.Options{Mode: 0o644}); err != nil {
-			for _, done := range names[:i] {
-				err = errors.Join(err, atomicfile.WriteFile(filepath.Join(p.root, done), p.originals[done], atomicfile.Options{Mode: 0o644}))
-			}
-			return fmt.Errorf("write %s: %w", strings.Join(names, ", "), err)
-		}
-	}
+
 	for _, e := range p.edits {
 		e.State = Written
 	}

@@ -83,6 +83,8 @@ func TestWrite(t *testing.T) {
 		"link from another environment": {environment: []string{"prod"}, files: map[string]string{
 			"writ.yaml": "name: p\nunits:\n  a: {entry: prod}\n  b: {entry: dev}\nenvironments:\n  prod: {units: [a]}\n  dev: {units: [b]}\n", "prod/a.yaml": formatPod("web", `requests: {cpu: 1}`), "dev/a.yaml": "-> ../prod/a.yaml"},
 			want: `shared.* in dev\] missing.* missing`},
+		"a check would fail": {files: map[string]string{"a.yaml": strings.Replace(formatPod("web", `requests: {cpu: 100m, memory: <1Gi|100Mi>}, limits: {cpu: 200m}`), `name: "main"`, `name: "main", image: "x"`, 1)},
+			want: `unproven.*would fail its check.*250m exceeds the limit 200m.* written missing`},
 		"another environment is broken": {environment: []string{"prod"}, files: map[string]string{
 			"writ.yaml": "name: p\nunits:\n  a: {entry: prod}\n  b: {entry: dev}\nenvironments:\n  prod: {units: [a]}\n  dev: {units: [b]}\n", "prod/a.yaml": formatPod("web", `requests: {cpu: 1}`), "dev/a.yaml": "{"},
 			want: `unproven.*needs all environments`},
@@ -97,7 +99,7 @@ func TestWrite(t *testing.T) {
 				}
 			}
 			patch, values := prepareProject(t, dir, c.environment...)
-			if err := patch.Write(); err != nil {
+			if err := patch.Write(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			var states []string
@@ -123,7 +125,7 @@ func TestWriteKeepsAConcurrentEdit(t *testing.T) {
 	writeFile(t, path, text)
 	patch, values := prepareProject(t, filepath.Dir(path))
 	writeFile(t, path, text+" # new")
-	if err := patch.Write(); err == nil || values[0].State != Proposed || string(must(os.ReadFile(path))) != text+" # new" {
+	if err := patch.Write(t.Context()); err == nil || values[0].State != Proposed || string(must(os.ReadFile(path))) != text+" # new" {
 		t.Errorf("got %v and the state %s, want an error and no change", err, values[0].State)
 	}
 }
@@ -139,7 +141,7 @@ func TestWriteKeepsUTF16(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a.yaml")
 	writeFile(t, path, encode("1000m"))
 	patch, _ := prepareProject(t, filepath.Dir(path))
-	if err := patch.Write(); err != nil || string(must(os.ReadFile(path))) != encode("250m") {
+	if err := patch.Write(t.Context()); err != nil || string(must(os.ReadFile(path))) != encode("250m") {
 		t.Errorf("got %q and %v", must(os.ReadFile(path)), err)
 	}
 }

@@ -54,7 +54,7 @@ func (r Recommender) Run(ctx context.Context, p *project.Project, write bool) (*
 	} else if !slices.ContainsFunc(values, func(v *Value) bool { return v.Evidence != "" }) {
 		return report, errors.New("no usage is recorded for any workload; check that this environment runs in this cluster")
 	} else if write {
-		return report, patch.Write()
+		return report, patch.Write(ctx)
 	}
 	return report, nil
 }

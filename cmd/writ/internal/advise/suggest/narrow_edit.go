@@ -21,10 +21,10 @@ import (
 )
 
 // writeNarrowings makes the edits that can be proven, and records the outcome of each.
-func (s *session) writeNarrowings(ctx context.Context, narrowings []*narrowing) (err error) {
-	w := &writer{session: s, originals: map[string][]byte{}}
-	if w.current, err = w.render(ctx, nil); err != nil {
-		return fmt.Errorf("nothing was written, because the proof needs all environments: %w", err)
+func (s *session) writeNarrowings(ctx context.Context, narrowings []*narrowing) error {
+	w, err := s.newWriter(ctx)
+	if err != nil {
+		return err
 	}
 
 	for _, n := range narrowings {
@@ -45,7 +45,7 @@ func (s *session) writeNarrowings(ctx context.Context, narrowings []*narrowing) 
 			return ctx.Err()
 		}
 	}
-	return w.saveFiles(ctx)
+	return w.editor.Save(ctx, w.current)
 }
 
 // tryNarrowing first adds the ports that the target's Service lacks, because a Dependency can name no others.
@@ -58,15 +58,15 @@ func (w *writer) tryNarrowing(ctx context.Context, n *narrowing) (string, error)
 		}
 
 		service := api.Service.Key(n.Namespace, n.dependency.Spec.Target.Service.Name)
-		c := addPort(w.current.selected, service, corev1.ServicePort{Port: int32(number), Protocol: corev1.Protocol(protocol)})
-		if c.isMade(w.current.selected) {
+		c := addPort(w.getBundle(), service, corev1.ServicePort{Port: int32(number), Protocol: corev1.Protocol(protocol)})
+		if c.isMade(w.getBundle()) {
 			continue
 		}
 		if _, err := w.tryEdits(ctx, c); err != nil {
 			return "", fmt.Errorf("add the port %s to %s first, which failed: %v", used, service, err)
 		}
 	}
-	return w.tryEdits(ctx, replaceDependency(w.current.selected, n))
+	return w.tryEdits(ctx, replaceDependency(w.getBundle(), n))
 }
 
 // addPort adds a port to the app behind a Service. That changes its workload and its other headless Services too.

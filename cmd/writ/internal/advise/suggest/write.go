@@ -6,15 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/cmd/writ/internal/advise/proof"
 	"github.com/writ-dev/writ/cmd/writ/internal/source/declare"
 	"github.com/writ-dev/writ/cmd/writ/internal/source/outline"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/undeclared"
@@ -41,10 +39,31 @@ type result struct {
 // writer collects the proven edits in memory.
 type writer struct {
 	*session
-	current *rendering
-	// originals has the files that were read, by absolute path. It is nil for one that does not exist.
-	originals map[string][]byte
-	results   []result
+	editor  *proof.Editor
+	current *proof.Draft
+	results []result
+}
+
+// newWriter renders the project as it is on disk.
+func (s *session) newWriter(ctx context.Context) (*writer, error) {
+	editor := proof.NewEditor(s.project)
+	if s.isKubernetes {
+		editor.KubernetesEnvironments = []string{s.environment.Name}
+	}
+
+	current, err := editor.Render(ctx, nil)
+	if err == nil && current.Bundles[s.environment.Name] == nil {
+		err = errors.New("the environment is not rendered")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("nothing was written, because the proof needs all environments: %w", err)
+	}
+	return &writer{session: s, editor: editor, current: current}, nil
+}
+
+// getBundle returns the selected environment, with the edits that are proven so far.
+func (w *writer) getBundle() *render.Bundle {
+	return w.current.Bundles[w.environment.Name]
 }
 
 // write adds what it can to the source, and fails if anything remains.
@@ -52,13 +71,13 @@ func (s *session) write(ctx context.Context, report *undeclared.Report) error {
 	ui := s.Connector.UI
 	report.PrintNotes(ui)
 
-	w := &writer{session: s, originals: map[string][]byte{}}
-	if err := w.makeChanges(ctx, s.listChanges(report)); err != nil {
+	results, err := s.makeChanges(ctx, s.listChanges(report))
+	if err != nil {
 		return err
 	}
 
 	outcomes := []outcome{}
-	for _, r := range w.results {
+	for _, r := range results {
 		o := outcome{File: r.file}
 		if r.err != nil {
 			o.Error = r.err.Error()
@@ -100,21 +119,23 @@ func countSkipped(outcomes []outcome) int {
 	return len(connections)
 }
 
-func (w *writer) makeChanges(ctx context.Context, changes []change) (err error) {
+func (s *session) makeChanges(ctx context.Context, changes []change) ([]result, error) {
 	if len(changes) == 0 {
-		return nil
+		return nil, nil
 	}
-	if w.current, err = w.render(ctx, nil); err != nil {
-		return fmt.Errorf("nothing was written, because the proof needs all environments: %w", err)
+
+	w, err := s.newWriter(ctx)
+	if err != nil {
+		return nil, err
 	}
 
 	for _, c := range changes {
 		w.makeChange(ctx, c)
 		if ctx.Err() != nil {
-			return ctx.Err()
+			return nil, ctx.Err()
 		}
 	}
-	return w.saveFiles(ctx)
+	return w.results, w.editor.Save(ctx, w.current)
 }
 
 func (w *writer) makeChange(ctx context.Context, c change) {
@@ -133,7 +154,7 @@ var errNoPlace = errors.New("the source has no place for it that Writ recognizes
 // tryEdits keeps the first edit that is proven, and returns its file. Otherwise it returns
 // the error of the best edit.
 func (w *writer) tryEdits(ctx context.Context, c change) (string, error) {
-	edits, firstErr := c.listEdits(w.current.selected)
+	edits, firstErr := c.listEdits(w.getBundle())
 	for _, e := range edits {
 		after, err := w.proveEdit(ctx, c, e)
 		if err == nil {
@@ -156,13 +177,12 @@ func nameFromWorkingDir(path string) string {
 	return path
 }
 
-func (w *writer) proveEdit(ctx context.Context, c change, e edit) (*rendering, error) {
+func (w *writer) proveEdit(ctx context.Context, c change, e edit) (*proof.Draft, error) {
 	if e.file == "" || lang.IsLibrary(e.file) || !filepath.IsLocal(e.file) {
 		return nil, errNoPlace
 	}
 
-	path := filepath.Join(w.project.Root, filepath.FromSlash(e.file))
-	data, err := w.readFile(path)
+	data, err := w.readFile(e.file)
 	if err != nil {
 		return nil, err
 	}
@@ -171,18 +191,18 @@ func (w *writer) proveEdit(ctx context.Context, c change, e edit) (*rendering, e
 	}
 
 	files := map[string][]byte{}
-	maps.Copy(files, w.current.files)
-	files[path] = data
-	after, err := w.render(ctx, files)
+	maps.Copy(files, w.current.Files)
+	files[e.file] = data
+	after, err := w.editor.Render(ctx, files)
 	if err != nil {
 		first, _, _ := strings.Cut(err.Error(), "\n")
 		return nil, fmt.Errorf("the project would not render: %s", first)
 	}
 
-	if err := w.current.compare(after, c.documents); err != nil {
+	if err := checkEffect(w.current, after, w.environment.Name, c.documents); err != nil {
 		return nil, err
 	}
-	if !c.isMade(after.selected) {
+	if !c.isMade(after.Bundles[w.environment.Name]) {
 		return nil, errNoPlace
 	}
 	return after, nil
@@ -190,8 +210,7 @@ func (w *writer) proveEdit(ctx context.Context, c change, e edit) (*rendering, e
 
 // apply returns the new content of the edit's file.
 func (e edit) apply(data []byte) ([]byte, error) {
-	name := "/" + e.file
-	if strings.Contains(name, "/vendor/") || strings.Contains(name, "/cue.mod/") || bytes.HasPrefix(data, []byte(lang.VendoredHeader)) {
+	if proof.IsVendored(e.file, data) {
 		return nil, fmt.Errorf("%s is vendored", e.file)
 	}
 	if !utf8.Valid(data) {
@@ -225,76 +244,16 @@ func formatCUE(file string, data []byte) []byte {
 	return data
 }
 
-func (w *writer) readFile(path string) ([]byte, error) {
-	if data, ok := w.current.files[path]; ok {
+// readFile returns a file's content, with the edits that are proven so far.
+func (w *writer) readFile(file string) ([]byte, error) {
+	if data, isEdited := w.current.Files[file]; isEdited {
 		return data, nil
 	}
-	if data, ok := w.originals[path]; ok {
-		return data, nil
-	}
-
-	data, err := readIfExists(path)
-	if err == nil {
-		w.originals[path] = data
-	}
-	return data, err
-}
-
-func readIfExists(path string) ([]byte, error) {
-	data, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	return data, err
+	return w.editor.ReadOriginal(file)
 }
 
 // nameProjectFile returns the name of writ.yaml in the module.
 func (s *session) nameProjectFile() string {
 	name, _ := filepath.Rel(s.project.Root, filepath.Join(s.project.Dir, render.ProjectFile)) // both are absolute
 	return filepath.ToSlash(name)
-}
-
-// saveFiles writes all files or none. It renders them again, since a file that has two names
-// was edited under only one of them in memory.
-func (w *writer) saveFiles(ctx context.Context) error {
-	paths := slices.Sorted(maps.Keys(w.current.files))
-	if len(paths) == 0 {
-		return nil
-	}
-	for _, path := range paths {
-		if data, err := readIfExists(path); err != nil || !bytes.Equal(data, w.originals[path]) {
-			return fmt.Errorf("%s has changed since it was read; nothing was written", path)
-		}
-	}
-
-	for i, path := range paths {
-		if err := atomicfile.WriteFile(path, w.current.files[path], atomicfile.Options{Mode: 0o644}); err != nil {
-			return w.restoreFiles(paths[:i], err)
-		}
-	}
-
-	saved, err := w.render(ctx, nil)
-	if err == nil {
-		err = w.current.compare(saved, nil)
-	}
-	if err != nil {
-		return w.restoreFiles(paths, err)
-	}
-	return nil
-}
-
-func (w *writer) restoreFiles(paths []string, cause error) error {
-	var failures []error
-	for _, path := range paths {
-		if data := w.originals[path]; data == nil {
-			failures = append(failures, os.Remove(path))
-		} else {
-			failures = append(failures, atomicfile.WriteFile(path, data, atomicfile.Options{Mode: 0o644}))
-		}
-	}
-
-	if err := errors.Join(failures...); err != nil {
-		return fmt.Errorf("%w; restore the files: %w", cause, err)
-	}
-	return fmt.Errorf("nothing was written: %w", cause)
 }
