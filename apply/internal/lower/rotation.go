@@ -11,6 +11,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
@@ -162,18 +163,23 @@ func (o Overlap) isUrgent(binding object.Object) bool {
 
 // evaluateOldLogin reports whether an earlier user of a binding must stay valid.
 func (o Overlap) evaluateOldLogin(user string, binding object.Object) (_ OldLogin, isNeeded bool, err error) {
-	login := OldLogin{Consumer: binding.Meta().Annotations[AnnotationConsumer]}
+	consumer := binding.Meta().Annotations[AnnotationConsumer]
+	old := access.OldCredential{Overlap: readOverlap(binding)}
+
 	live := o.Live[binding.Key()]
-	if current := ReadUser(live); current == "" || current == user {
-		return login, true, nil // its overlap has yet to begin
+	if current := ReadUser(live); current != "" && current != user {
+		old.ReplacedAt = findLastWrite(live)
 	}
 
-	login.Until = findLastWrite(live).Add(readOverlap(binding))
-	if o.Now.Before(login.Until) {
-		return login, true, nil
+	// The workload is read only if the answer depends on it.
+	if !old.IsNeeded(o.Now) {
+		isRolledOut, err := o.IsRolledOut(consumer)
+		if err != nil {
+			return OldLogin{}, false, err
+		}
+		old.MayBeInUse = !isRolledOut
 	}
-	isRolledOut, err := o.IsRolledOut(login.Consumer)
-	return login, !isRolledOut, err
+	return OldLogin{Consumer: consumer, Until: old.FindOverlapEnd()}, old.IsNeeded(o.Now), nil
 }
 
 // findLastWrite returns a time that is not before a Secret's last rotation.

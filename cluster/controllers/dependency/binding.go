@@ -73,10 +73,7 @@ type schedule struct {
 
 func newSchedule(v *view, d *api.Dependency, pin api.PinnedOffer) schedule {
 	class := cmp.Or(access.Find[api.ServiceClass](v, api.ServiceClassKind.Key("", d.Spec.Target.Class)), new(api.ServiceClass))
-	s := schedule{overlap: api.DefaultOverlap}
-	if seconds := class.Spec.Binding.OverlapSeconds; seconds != nil {
-		s.overlap = time.Duration(*seconds) * time.Second
-	}
+	s := schedule{overlap: access.FindOverlap(class)}
 	if d.Annotations[api.AnnotationRotate] == api.RotateWithoutDelay {
 		return s
 	}
@@ -117,13 +114,17 @@ func (s schedule) advance(b *api.BindingSpec, request string, now time.Time) (du
 		}
 		b.Active = max(b.Active, c.Generation)
 
-		// Pods become stale only once the activation is written.
-		isInUse := s.hasVariables && (s.hasStalePods || b.Active != wasActive)
-		retire := c.ActiveFrom.Add(s.overlap)
-		if now.Before(retire) && i > 0 {
-			due = append(due, retire)
-		} else if !now.Before(retire) && !isInUse {
+		// The credential c has replaced all earlier credentials. Pods become stale only once
+		// its activation is written.
+		old := access.OldCredential{
+			ReplacedAt: c.ActiveFrom.Time,
+			Overlap:    s.overlap,
+			MayBeInUse: s.hasVariables && (s.hasStalePods || b.Active != wasActive),
+		}
+		if !old.IsNeeded(now) {
 			b.Credentials = all[i:]
+		} else if end := old.FindOverlapEnd(); i > 0 && now.Before(end) {
+			due = append(due, end)
 		}
 	}
 	return due

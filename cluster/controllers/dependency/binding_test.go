@@ -1,10 +1,14 @@
 package dependency
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
+	"os"
 	"testing"
 	"time"
 
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 )
 
@@ -48,5 +52,40 @@ func TestRepeatedRotationDiffers(t *testing.T) {
 			t.Fatalf("%+v was issued twice", minted)
 		}
 		issued[minted] = true
+	}
+}
+
+// TestRetirement runs the cases that apply/internal/lower runs for Kubernetes.
+func TestRetirement(t *testing.T) {
+	var cases []struct {
+		Name                         string
+		OverlapSeconds               *int32
+		SecondsSinceRotation         int64
+		HasOldPods, IsUrgent, IsKept bool
+	}
+	data, err := os.ReadFile("../../access/testdata/retirement.json")
+	if err := errors.Join(err, json.Unmarshal(data, &cases)); err != nil || len(cases) == 0 {
+		t.Fatalf("read the cases: %v", err)
+	}
+
+	for _, c := range cases {
+		var class api.ServiceClass
+		class.Spec.Binding.OverlapSeconds = c.OverlapSeconds
+		s := schedule{overlap: access.FindOverlap(&class), hasVariables: true, hasStalePods: c.HasOldPods}
+
+		request := "a"
+		if c.IsUrgent {
+			request += api.RotateNow
+		}
+
+		const rotated = 1000
+		var b api.BindingSpec
+		s.advance(&b, "", time.Unix(1, 0))
+		s.advance(&b, request, time.Unix(rotated, 0))
+		s.advance(&b, request, time.Unix(rotated+c.SecondsSinceRotation, 0))
+
+		if isKept := b.Credentials[0].Generation == 1; isKept != c.IsKept {
+			t.Errorf("%s: the old credential is kept: %t, want %t", c.Name, isKept, c.IsKept)
+		}
 	}
 }
