@@ -44,10 +44,11 @@ func (r *resolver) followAlias(g *api.GrantSpec) {
 
 // ParseServiceHost returns the Service that a host name of this cluster stands for.
 func ParseServiceHost(host string) (object.Key, bool) {
-	if parts := strings.Split(strings.TrimSuffix(host, ".cluster.local"), "."); api.IsClusterName(host) && len(parts) == 3 {
-		return api.Service.Key(parts[1], parts[0]), true
+	name, ok := api.ParseServiceName(host)
+	if !ok || !name.IsQualified() || !name.IsWholeService() {
+		return object.Key{}, false
 	}
-	return object.Key{}, false
+	return api.Service.Key(name.Namespace, name.Name), true
 }
 
 // ExternalTargets returns the hosts and ranges that a Dependency declares,

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
@@ -195,11 +196,10 @@ func (r *Reference) resolveAddress() bool {
 	address, _, _ = strings.Cut(address, "/")
 
 	host, port, _ := strings.Cut(address, ":")
-	labels := strings.Split(host, ".")
-	r.Target.Name = labels[0]
 	r.Port = cmp.Or(r.Port, port, schemePorts[scheme])
-	if len(labels) > 1 {
-		r.Target.Namespace = labels[1]
-	}
-	return len(labels) <= 2 || labels[2] == "svc"
+
+	name, ok := api.ParseServiceName(host)
+	r.Target.Name = name.Name
+	r.Target.Namespace = cmp.Or(name.Namespace, r.Target.Namespace)
+	return ok && name.Prefix == ""
 }

@@ -3,7 +3,6 @@ package registry
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -68,7 +67,7 @@ func findAliasTarget(service object.Object) (object.Key, bool) {
 	if err != nil || s.Spec.Type != corev1.ServiceTypeExternalName {
 		return object.Key{}, false
 	}
-	return access.ParseServiceHost(strings.TrimSuffix(s.Spec.ExternalName, "."))
+	return access.ParseServiceHost(s.Spec.ExternalName)
 }
 
 // listNearbyDependencies returns the Dependencies that may have an end among some objects, as

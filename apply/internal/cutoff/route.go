@@ -2,7 +2,6 @@ package cutoff
 
 import (
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -65,7 +64,7 @@ func listRouted(s State, o object.Object) (endpoints []access.Connection) {
 func (s State) listReferenced(ref reference.Reference) []access.Connection {
 	service := s.findService(ref.Target)
 	if service != nil && service.Spec.Type == corev1.ServiceTypeExternalName {
-		ref.Target, _ = access.ParseServiceHost(strings.TrimSuffix(service.Spec.ExternalName, "."))
+		ref.Target, _ = access.ParseServiceHost(service.Spec.ExternalName)
 		service = s.findService(ref.Target)
 	}
 	if service == nil {

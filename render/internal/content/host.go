@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render/internal/typo"
 )
@@ -57,6 +58,7 @@ func (w *walker) collectHost(word string) {
 	labels := strings.Split(strings.TrimSuffix(name, "."), ".")
 	suffix := strings.Join(labels[max(len(labels)-3, 0):], ".")
 	at := slices.Index(labels, "svc")
+	service, isService := api.ParseServiceName(name)
 	switch {
 	case typo.IsLikely(suffix, clusterDomain):
 		w.warn(CodeSuspicious, w.formatPath(), "end the host name with "+clusterDomain, "%s looks like a misspelling of the cluster's domain", suffix)
@@ -64,10 +66,9 @@ func (w *walker) collectHost(word string) {
 		w.warn(CodeSuspicious, w.formatPath(), "use the form SERVICE.NAMESPACE."+clusterDomain, "the host name %s has no namespace", name)
 	case at < 0 && len(labels) == 4 && strings.HasSuffix(suffix, ".cluster.local") && labels[1] != "pod" && labels[1] != "dns":
 		w.warn(CodeSuspicious, w.formatPath(), "use the form SERVICE.NAMESPACE."+clusterDomain, "the host name %s lacks the label svc", name)
-	case at >= 2 && (suffix == clusterDomain || at == len(labels)-1):
-		w.Hosts = append(w.Hosts, Host{Path: w.formatPath(), Service: labels[at-2], Namespace: labels[at-1], Port: port, IsQualified: true})
-	case isURL && len(labels) <= 2 && name != "localhost" && !w.isBelow("annotations"):
-		service, namespace, _ := strings.Cut(name, ".")
-		w.Hosts = append(w.Hosts, Host{Path: w.formatPath(), Service: service, Namespace: namespace, Port: port})
+	case service.IsQualified():
+		w.Hosts = append(w.Hosts, Host{Path: w.formatPath(), Service: service.Name, Namespace: service.Namespace, Port: port, IsQualified: true})
+	case isURL && isService && service.IsWholeService() && name != "localhost" && !w.isBelow("annotations"):
+		w.Hosts = append(w.Hosts, Host{Path: w.formatPath(), Service: service.Name, Namespace: service.Namespace, Port: port})
 	}
 }

@@ -144,9 +144,12 @@ func selectsPod(s *corev1.Service, pod *corev1.PodTemplateSpec) bool {
 
 // findService resolves NAME, NAME.NAMESPACE and their forms with .svc.
 func (x index) findService(namespace, host string) (object.Key, *corev1.Service) {
-	host = strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(host, "."), ".cluster.local"), ".svc")
-	name, given, _ := strings.Cut(host, ".")
-	key := api.Service.Key(cmp.Or(given, namespace), name)
+	name, ok := api.ParseServiceName(host)
+	if !ok || !name.IsWholeService() {
+		return object.Key{}, nil
+	}
+
+	key := api.Service.Key(cmp.Or(name.Namespace, namespace), name.Name)
 	if o, ok := x.objects[key]; ok {
 		if s, err := api.Decode[corev1.Service](o); err == nil {
 			return key, s

@@ -1,12 +1,14 @@
 package execute
 
 import (
+	"cmp"
 	"maps"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/envvar"
 )
 
@@ -100,11 +102,13 @@ func (r routes) listNamedPorts(values map[string]string) (ports []int32) {
 
 // findRoutes returns the routes of the Service that a pod would resolve a host name to.
 func (r routes) findRoutes(host string) (found []route) {
-	host = strings.TrimSuffix(host, ".")
+	name, ok := api.ParseServiceName(host)
+	if !ok || !name.IsWholeService() {
+		return nil
+	}
+
 	for _, next := range r.list {
-		qualified := next.service + "." + next.namespace
-		isShort := host == next.service && next.namespace == r.namespace
-		if isShort || host == qualified || host == qualified+".svc" || host == qualified+clusterSuffix {
+		if next.service == name.Name && next.namespace == cmp.Or(name.Namespace, r.namespace) {
 			found = append(found, next)
 		}
 	}

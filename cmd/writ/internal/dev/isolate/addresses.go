@@ -60,20 +60,17 @@ func (a *addresses) rewriteText(text string) string {
 // environment's namespaces, it also redirects a Service that is no document, such as an
 // operator's, if the name is sure to be an address.
 func (a *addresses) rewriteService(name string, isAddress bool) string {
-	labels := strings.Split(strings.ToLower(name), ".")
-	end := slices.Index(labels, "svc")
-	isQualified := end >= 0 && (end+1 == len(labels) || labels[end+1] == "cluster")
-	if end < 0 && len(labels) <= 3 {
-		end = len(labels)
-	}
-	if end < 2 {
+	parsed, ok := api.ParseServiceName(strings.ToLower(name))
+	if !ok || parsed.Namespace == "" {
 		return name
 	}
 
-	namespace, service := labels[end-1], labels[end-2]
+	namespace := parsed.Namespace
+	service := parsed.Name
 	if !a.inventory.hasService(namespace, service) {
 		isOwnNamespace := a.inventory.hasNamespace(namespace)
-		isService := isQualified || isAddress && isOwnNamespace && len(labels) == 2
+		isQualified := parsed.Suffix == "svc" || strings.HasPrefix(parsed.Suffix, "svc.cluster.")
+		isService := isQualified || (isAddress && isOwnNamespace && parsed.IsWholeService())
 		isAllowed := namespace == a.inventory.copy || isAPI(namespace, service) || a.settings.Shares(formatServiceEntry(namespace, service))
 		if !isService || isAllowed {
 			return name
@@ -85,8 +82,8 @@ func (a *addresses) rewriteService(name string, isAddress bool) string {
 		}
 	}
 
-	labels[end-1] = a.inventory.copy
-	return strings.Join(labels, ".")
+	parsed.Namespace = a.inventory.copy
+	return parsed.String()
 }
 
 // takeWarnings describes the unknown Services that have been found since the last call.
