@@ -199,6 +199,8 @@ func (l *loader) result(v, needed cue.Value) (*lang.Result, error) {
 	if conflicts := l.checkDefaults(needed, "", warnings); len(conflicts) > 0 {
 		return nil, conflicts.Err()
 	}
+
+	warnings = lang.SortWarnings(append(l.findLostHiddenFields(), warnings...))
 	return &lang.Result{Value: value, Reads: l.reader.Reads(), CRLFFiles: l.reader.ListCRLFFiles(), Inputs: l.inputs.used(), InputUsage: l.describeInputUsage(), Explained: explained, Warnings: warnings}, nil
 }
 

@@ -162,6 +162,7 @@ func (d *dividedPackage) plan() *split.Plan {
 		Inputs:    l.inputs.used(),
 
 		InputUsage: l.describeInputUsage(),
+		Warnings:   l.findLostHiddenFields(),
 	}
 	return plan
 }
