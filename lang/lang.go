@@ -101,6 +101,9 @@ type Result struct {
 	InputUsage InputUsage `json:"inputUsage,omitzero"`
 	// Warnings are about what an external tool drops from its input or output.
 	Warnings diag.List `json:"warnings,omitempty"`
+	// ChartObjects are the objects that name no namespace, of the charts that a Jsonnet program
+	// has rendered for a namespace.
+	ChartObjects []ChartObject `json:"chartObjects,omitempty"`
 	// Faults are the tests, and members of tests, that could not be evaluated.
 	Faults []Fault `json:"faults,omitempty"`
 	// Coverage is what was used of the program's files, when asked for.
@@ -109,6 +112,13 @@ type Result struct {
 	Shape Shape `json:"shape,omitzero"`
 	// Explained is one explanation for each path of Program.Explain.
 	Explained []Explanation `json:"explained,omitempty"`
+}
+
+// ChartObject identifies an object of a chart, and the namespace for which the chart was rendered.
+type ChartObject struct {
+	Kind      string `json:"kind"`
+	Name      string `json:"name"`
+	Namespace string `json:"namespace"`
 }
 
 // Trace is what a program says while it is evaluated, for who looks for a mistake in

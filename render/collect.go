@@ -30,6 +30,8 @@ type collector struct {
 	env       tankaState
 	cache     *DocumentCache // may be nil
 
+	chartObjects []lang.ChartObject
+
 	patches *patch.Set // nil if the unit has none
 	// unpatched has the origins of the documents that patches have changed or deleted.
 	unpatched []Document
@@ -273,6 +275,7 @@ func (c *collector) add(v lang.Value, path string, near diag.Position, apiVersio
 	}
 	meta = c.strings(meta, origin, kind+" "+name)
 	meta = addDefaults(addDefaults(meta, "labels", c.env.defaults.Labels), "annotations", c.env.defaults.Annotations)
+	namesNamespace := meta.Get("namespace").Text != ""
 	meta, unplaced := c.place(meta, group, kind)
 	v = v.With("metadata", meta)
 	text := encode(v)
@@ -294,6 +297,9 @@ func (c *collector) add(v lang.Value, path string, near diag.Position, apiVersio
 	}
 	c.docs = append(c.docs, Document{Object: o, Origin: origin, Unplaced: unplaced})
 	c.warnOfDropped(o, origin, isCustom(group))
+	if !namesNamespace {
+		c.warnOfChartNamespace(o, origin)
+	}
 }
 
 // splitGroup returns the group of an apiVersion, which is empty for the core group.
@@ -327,6 +333,28 @@ func (c *collector) warnOfDropped(o object.Object, origin Origin, keepsNulls boo
 		d.Pos, d.Object = origin.Field(d.Path), o.Key().String()
 		c.warnings = append(c.warnings, d)
 	}
+}
+
+// warnOfChartNamespace reports an object that gets the program's namespace, although its chart
+// was rendered for another. Helm would install it in the chart's, but Tanka does not.
+func (c *collector) warnOfChartNamespace(o object.Object, origin Origin) {
+	isObject := func(x lang.ChartObject) bool { return x.Kind == o.Kind() && x.Name == o.Name() }
+	i := slices.IndexFunc(c.chartObjects, isObject)
+	if i < 0 || o.Namespace() == "" {
+		return
+	}
+	if slices.Contains(c.chartObjects, lang.ChartObject{Kind: o.Kind(), Name: o.Name(), Namespace: o.Namespace()}) {
+		return
+	}
+
+	intended := c.chartObjects[i].Namespace
+	c.warnings = append(c.warnings, diag.Diagnostic{
+		Code:    lang.CodeDropped,
+		Pos:     origin.Pos,
+		Object:  o.Key().String(),
+		Message: fmt.Sprintf("helmTemplate rendered it for the namespace %s, but the chart does not set metadata.namespace, so it goes to %s", intended, o.Namespace()),
+		Hint:    fmt.Sprintf("set metadata.namespace to %s on the chart's objects, or pass the program's namespace to helmTemplate", intended),
+	})
 }
 
 // place makes metadata name the namespace that an object of its kind is in: one

@@ -65,6 +65,7 @@ func Render(ctx context.Context, o Options) (*Bundle, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.chartObjects = result.ChartObjects
 	docs, err := c.collect(result.Value, language, o)
 	if err != nil {
 		err = asWritten(o.FS, err)

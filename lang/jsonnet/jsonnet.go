@@ -241,7 +241,7 @@ func (e *evaluation) result() (*lang.Result, error) {
 	explained := engine.Explain(e.ctx, engine.Options{VM: e.vm, Natives: e.kept.natives}, e.describe(e.node), value, e.program.Explain)
 	return &lang.Result{
 		Value: value, Reads: e.reader.Reads(), CRLFFiles: e.reader.ListCRLFFiles(), Inputs: e.inputs.text,
-		Faults: faults, Warnings: e.reader.Warnings(), Explained: explained,
+		Faults: faults, Warnings: e.reader.Warnings(), Explained: explained, ChartObjects: e.kept.tools.listChartObjects(),
 		InputUsage: lang.InputUsage{Missed: e.findMistypedInputs(), Comparisons: e.findComparisons(), Unused: e.unusedParameters, Declared: e.inputs.declared},
 	}, nil
 }

@@ -42,6 +42,7 @@ type toolCalls struct {
 
 type toolResult struct {
 	renderings tool.Renderings
+	namespace  string
 	err        error
 }
 
@@ -97,12 +98,26 @@ func (t *toolCalls) callTool(args []any) (any, error) {
 	result, ok := t.results[key]
 	if !ok {
 		result.renderings, result.err = t.run(args, o)
+		result.namespace = o.Namespace
 		t.results[key] = result
 	}
 	if t.failure = result.err; t.failure != nil {
 		return nil, t.failure
 	}
 	return nameDocuments(result.renderings[t.pass], o.NameFormat)
+}
+
+// listChartObjects returns Result.ChartObjects.
+func (t *toolCalls) listChartObjects() (objects []lang.ChartObject) {
+	for _, key := range slices.Sorted(maps.Keys(t.results)) {
+		result := t.results[key]
+		for _, d := range result.renderings[0] {
+			if result.namespace != "" && d.Get("metadata", "namespace").Text == "" {
+				objects = append(objects, lang.ChartObject{Kind: d.Get("kind").Text, Name: d.Get("metadata", "name").Text, Namespace: result.namespace})
+			}
+		}
+	}
+	return objects
 }
 
 // nameFunctions are the Sprig functions that nameFormat supports.
