@@ -43,6 +43,8 @@ const (
 	BrokenReference Category = "reference"
 	// NewOwner marks an object that one controller may delete before another takes it over.
 	NewOwner Category = "owner"
+	// IgnoredChange marks a change to a field that the object's controller is told to ignore.
+	IgnoredChange Category = "ignored"
 )
 
 // Risk is a consequence of a change that is shown before all differences.
@@ -218,6 +220,7 @@ func (r *Review) listSections() []section {
 		{"Deletions", r.formatRisks("- ", Deletion)},
 		{"Replacements", r.formatRisks("! ", Replacement)},
 		{"Changes of owner", r.formatOwnerChanges()},
+		{"Changes that Argo CD ignores", r.formatRisks("! ", IgnoredChange)},
 		{"Broken references", r.formatRisks("! ", BrokenReference)},
 		{titleUnresolved, r.formatUnresolved()},
 		{"New RBAC rights", r.formatRisks("+ ", NewRights)},

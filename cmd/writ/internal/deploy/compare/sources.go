@@ -120,7 +120,7 @@ func ReviewSources(ctx context.Context, ui *terminal.Printer, c project.Config, 
 	files := newEvidence(x.base, x.head, c.Path, x.changed)
 	for _, p := range x.projects {
 		p.adjustReview(r)
-		r.Risks = append(r.Risks, p.listOwnerChanges()...)
+		r.Risks = slices.Concat(r.Risks, p.listOwnerChanges(), p.listIgnoredChanges())
 		r.Settings = slices.Concat(r.Settings, p.comparePolicies(), p.compareRepository())
 		r.Failures = append(r.Failures, p.listFailures()...)
 		r.Varying = append(r.Varying, p.listVarying(x.changed)...)
