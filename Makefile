@@ -190,8 +190,8 @@ fuzz: ## Run every fuzz target for FUZZTIME; FUZZ=REGEXP selects by file or name
 	.ci/fuzz.sh '$(FUZZTIME)' '$(FUZZ)'
 
 .PHONY: docs
-docs: ## Regenerate the CLI, field and library references.
-	WRIT_UPDATE=1 $(GO) test -vet=off -count=1 ./cmd/writ/internal/cli
+docs: ## Regenerate the references of the manual.
+	WRIT_UPDATE=1 $(GO) test -vet=off -count=1 -run IsCurrent ./cmd/writ/internal/cli ./render/internal/follow
 	$(GO) run ./cmd/writ docs std --out docs/library.md
 
 .PHONY: lint

@@ -117,13 +117,21 @@ type Reason string
 
 // The reasons. Of these, only Unreachable and Failed may go away by themselves.
 const (
+	// InvalidRemote means that the repository's URL, ref or credentials are malformed or not allowed.
 	InvalidRemote Reason = "InvalidRepository"
-	Unreachable   Reason = "RepositoryUnreachable"
-	RefNotFound   Reason = "RefNotFound"
-	TooLarge      Reason = "RepositoryTooLarge"
-	Unverified    Reason = "VerificationFailed"
-	Refused       Reason = "TreeRefused"
-	Failed        Reason = "GitFailed"
+	// Unreachable means that the repository did not answer, or did not accept the credentials.
+	Unreachable Reason = "RepositoryUnreachable"
+	// RefNotFound means that the repository has no such branch, tag or commit.
+	RefNotFound Reason = "RefNotFound"
+	// TooLarge means that the download or the commit exceeds a limit.
+	TooLarge Reason = "RepositoryTooLarge"
+	// Unverified means that the commit is not signed with one of the required keys.
+	Unverified Reason = "VerificationFailed"
+	// Refused means that the commit cannot be checked out safely, for example because a symbolic
+	// link leads out of the repository.
+	Refused Reason = "TreeRefused"
+	// Failed means that Git has failed for any other cause.
+	Failed Reason = "GitFailed"
 )
 
 func fail(r Reason, format string, args ...any) error {

@@ -15,13 +15,6 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 )
 
-// The reasons of the condition api.SourceMaintained, besides those of a rollout.
-const (
-	reasonRepairFailed = "RepairFailed"
-	reasonDriftUnknown = "DriftUnknown"
-	reasonNoCommit     = "CommitUnavailable"
-)
-
 // maintain is the job of keeping the live revision true while the newest commit is not
 // applied. It needs neither the repository nor that commit.
 func (p *pass) maintain(ctx context.Context) {

@@ -90,37 +90,6 @@ type failure struct {
 	places diag.List
 }
 
-// Reasons of Ready that others look at: what was applied is on its way, or a plan
-// waits for somebody.
-const (
-	Progressing    = "Progressing"
-	ApprovalNeeded = "ApprovalNeeded"
-	// DependencyNotReady means that a Source in spec.dependsOn is awaited.
-	DependencyNotReady = "DependencyNotReady"
-)
-
-// The reasons of failures, besides those of package git.
-const (
-	reasonSpec      = "InvalidSpec"
-	reasonIdentity  = "IdentityUnavailable"
-	reasonCycle     = "DependencyCycle"
-	reasonPartial   = "PartiallyApplied"
-	reasonHook      = "HookFailed"
-	reasonSecret    = "SecretInvalid"
-	reasonRender    = "RenderFailed"
-	reasonDecrypt   = "DecryptionFailed"
-	reasonTaken     = "ReleaseTaken"
-	reasonRefused   = "PlanRefused"
-	reasonCluster   = "ClusterFailed"
-	reasonDrifted   = "Drifted"
-	reasonStuck     = "Unhealthy"
-	reasonSucceeded = "Succeeded"
-
-	reasonCanaryFailed   = "CanaryFailed"
-	reasonRolledBack     = "RolledBack"
-	reasonRollbackFailed = "RollbackFailed"
-)
-
 func (p *pass) fail(stage, reason string, passing bool, err error) {
 	p.failure = &failure{stage: stage, reason: reason, err: err, passing: passing}
 }

@@ -94,7 +94,7 @@ func (p *pass) judge(s *api.SourceStatus) {
 	meta.RemoveStatusCondition(&s.Conditions, api.SourceReconciling)
 	meta.RemoveStatusCondition(&s.Conditions, api.SourceStalled)
 	if isUnrestricted(p.source) && p.loop.o.Target.ServesWritKinds() {
-		p.set(s, api.SourceUnrestricted, metav1.ConditionTrue, "AuthorUnknown", "this Source applies with the controller's rights; set .spec.serviceAccountName")
+		p.set(s, api.SourceUnrestricted, metav1.ConditionTrue, reasonAuthorUnknown, "this Source applies with the controller's rights; set .spec.serviceAccountName")
 	} else {
 		meta.RemoveStatusCondition(&s.Conditions, api.SourceUnrestricted)
 	}
@@ -142,7 +142,7 @@ func (p *pass) judge(s *api.SourceStatus) {
 		s.Failures = 0
 		p.set(s, api.SourceReconciling, metav1.ConditionTrue, reason, "waiting for a hook, a wave or a canary")
 	case p.failure.passing:
-		p.set(s, api.SourceReconciling, metav1.ConditionTrue, "ProgressingWithRetry", fmt.Sprintf("failed %d times; retrying", s.Failures))
+		p.set(s, api.SourceReconciling, metav1.ConditionTrue, reasonRetrying, fmt.Sprintf("failed %d times; retrying", s.Failures))
 	default:
 		p.set(s, api.SourceStalled, metav1.ConditionTrue, reason, "waiting for a new commit or a spec change")
 	}

@@ -11,9 +11,6 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 )
 
-// Suspended is the reason of Ready for a rollout that spec.suspend has interrupted.
-const Suspended = "Suspended"
-
 // reportSuspension is the whole pass of a suspended Source. It writes only the status, and
 // returns when to look again, which is never once no canary is left.
 func (p *pass) reportSuspension(ctx context.Context) (time.Duration, error) {

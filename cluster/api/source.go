@@ -27,13 +27,20 @@ const (
 // The condition types of a Source. Reconciling and Stalled are present only while they
 // are true, as kstatus expects.
 const (
-	SourceReady       = "Ready"
-	SourceFetched     = "Fetched"
-	SourceRendered    = "Rendered"
-	SourceApplied     = "Applied"
+	// SourceReady is true if the newest commit is applied and its objects are ready.
+	SourceReady = "Ready"
+	// SourceFetched is true if the last fetch from the repository has succeeded.
+	SourceFetched = "Fetched"
+	// SourceRendered is true if the newest commit renders and passes its checks.
+	SourceRendered = "Rendered"
+	// SourceApplied is true if all changes of the newest commit are written.
+	SourceApplied = "Applied"
+	// SourceReconciling is present while a rollout is in progress, or a failure is being retried.
 	SourceReconciling = "Reconciling"
-	SourceStalled     = "Stalled"
-	SourceSuspended   = "Suspended"
+	// SourceStalled is present while the Source is not expected to become ready without a change.
+	SourceStalled = "Stalled"
+	// SourceSuspended is present while spec.suspend is set.
+	SourceSuspended = "Suspended"
 	// SourceUnrestricted marks a Source that applies with the controller's
 	// permissions.
 	SourceUnrestricted = "Unrestricted"

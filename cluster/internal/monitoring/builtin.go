@@ -42,7 +42,7 @@ func (r *round) readNodes(ctx context.Context) map[string]api.MetricsReport {
 				reports[node.Name()] = report
 			}
 			if report.Error != "" {
-				cluster.addProblem("NodeNotMeasured", map[string]string{alerting.LabelNode: node.Name()}, "node "+node.Name()+" reports only some metrics: "+report.Error)
+				cluster.addProblem(alertNodeNotMeasured, map[string]string{alerting.LabelNode: node.Name()}, "node "+node.Name()+" reports only some metrics: "+report.Error)
 			}
 		})
 	}

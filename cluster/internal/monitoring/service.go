@@ -252,7 +252,7 @@ func listTyped[T any](state store.Snapshot, k api.Kind, namespace string) (list 
 
 func (r *round) record(t *tenant, declared bool, samples []series.Sample) {
 	if dropped := r.store.Append(series.Group{Tenant: t.uid, Declared: declared}, r.at, samples); len(dropped) > 0 {
-		t.addProblem("SeriesDropped", map[string]string{"metrics": map[bool]string{true: "declared", false: "built-in"}[declared]},
+		t.addProblem(alertSeriesDropped, map[string]string{"metrics": map[bool]string{true: "declared", false: "built-in"}[declared]},
 			fmt.Sprintf("%d series are not recorded, the last of them %.200s: in two hours a namespace may have %d, and all applications %d; remove labels that have many values",
 				len(dropped), dropped[len(dropped)-1], series.MaxGroupSeries, series.MaxDeclaredSeries))
 	}
@@ -269,11 +269,11 @@ func (t *tenant) addProblem(name string, labels map[string]string, summary strin
 
 func (r *round) checkOwnHealth() {
 	if err := r.store.Err(); err != nil {
-		r.tenants[""].addProblem("HistoryNotSaved", map[string]string{}, "the history of metrics is incomplete: "+err.Error())
+		r.tenants[""].addProblem(alertHistoryNotSaved, map[string]string{}, "the history of metrics is incomplete: "+err.Error())
 	}
 	for _, receiver := range r.receivers {
 		if failure := receiver.failure.Load(); failure != nil {
-			r.tenants[""].addProblem("DeliveryFailed", map[string]string{"receiver": receiver.name}, receiver.describeFailure(*failure))
+			r.tenants[""].addProblem(alertDeliveryFailed, map[string]string{"receiver": receiver.name}, receiver.describeFailure(*failure))
 		}
 	}
 }

@@ -22,7 +22,9 @@ var streamingFlags = []string{"watch", "schedule"}
 
 // failure is how -o json reports an error.
 type failure struct {
-	Error       string    `json:"error,omitempty"`
+	// Error is the whole message.
+	Error string `json:"error,omitempty"`
+	// Diagnostics lists each problem with its code and position.
 	Diagnostics diag.List `json:"diagnostics"`
 }
 

@@ -16,6 +16,8 @@ import (
 	"unicode"
 
 	"github.com/spf13/cobra"
+
+	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 const repository = "../../../.."
@@ -48,15 +50,7 @@ func TestReferenceIsCurrent(t *testing.T) {
 // compareGenerated checks a generated page, or with WRIT_UPDATE writes it.
 func compareGenerated(t *testing.T, name string, want []byte) {
 	t.Helper()
-	file := filepath.Join(repository, name)
-	if os.Getenv("WRIT_UPDATE") != "" {
-		if err := os.WriteFile(file, want, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if got, err := os.ReadFile(file); err != nil || !bytes.Equal(got, want) {
-		t.Errorf("%s is out of date (%v): run 'make docs'", name, err)
-	}
+	testenv.CompareGenerated(t, filepath.Join(repository, name), want)
 }
 
 func readManual(t *testing.T) map[string]string {

@@ -10,7 +10,7 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-// status says how far an environment got. docs/choosing-a-cluster.md explains the values.
+// status says how far an environment got. The help of writ plan explains the values.
 type status string
 
 const (
@@ -29,15 +29,22 @@ const (
 
 // outcome is the result of planning or applying one environment.
 type outcome struct {
+	// Environment is the name of the environment.
 	Environment string `json:"environment,omitempty"`
-	Cluster     string `json:"cluster,omitempty"`
-	Status      status `json:"status"`
-	Error       string `json:"error,omitempty"`
-	// Revision is the cluster's, and ReleaseRevision and RolledBackTo are the release's.
-	Revision        uint64      `json:"revision,omitempty"`
-	ReleaseRevision int64       `json:"releaseRevision,omitempty"`
-	RolledBackTo    int64       `json:"rolledBackTo,omitempty"`
-	Plan            *apply.Plan `json:"plan,omitempty"`
+	// Cluster describes the cluster to which the environment is applied.
+	Cluster string `json:"cluster,omitempty"`
+	// Status says how far the environment got.
+	Status status `json:"status"`
+	// Error is the message of the failure.
+	Error string `json:"error,omitempty"`
+	// Revision is the revision of the cluster's store after the write.
+	Revision uint64 `json:"revision,omitempty"`
+	// ReleaseRevision is the number of the new revision in the release's history.
+	ReleaseRevision int64 `json:"releaseRevision,omitempty"`
+	// RolledBackTo is the number of the revision that --rollback-on-failure has restored.
+	RolledBackTo int64 `json:"rolledBackTo,omitempty"`
+	// Plan is the plan, unless planning has failed.
+	Plan *apply.Plan `json:"plan,omitempty"`
 }
 
 func (out *outcome) setError(err error) {

@@ -18,9 +18,11 @@ import (
 
 // committed is the structured output of apply, rollback and delete.
 type committed struct {
-	Plan     *apply.Plan `json:"plan"`
-	Revision uint64      `json:"revision"`
-	// ReleaseRevision is the number in the history, whereas Revision is the cluster's.
+	// Plan is the plan that was applied.
+	Plan *apply.Plan `json:"plan"`
+	// Revision is the revision of the cluster's store after the write.
+	Revision uint64 `json:"revision"`
+	// ReleaseRevision is the number of the new revision in the release's history.
 	ReleaseRevision int64 `json:"releaseRevision,omitempty"`
 	// Status and Error are set if the apply failed after its commit.
 	Status status `json:"status,omitempty"`

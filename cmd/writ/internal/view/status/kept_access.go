@@ -41,5 +41,5 @@ func checkKeptAccess(ctx context.Context, c api.Client, findings *health.Finding
 		rules += " and " + health.FormatCount(len(kept)-1, "more rule")
 	}
 	cause := fmt.Sprintf("revision %d has not finished its rollout, so removed access stays open for the old pods, through %s", release.Spec.Revision, rules)
-	findings.AddProblem(health.Releases, "AccessKept", subject, cause, "finish the apply or roll back; to end the access now, apply with --revoke-now")
+	findings.AddProblem(health.Releases, codeAccessKept, subject, cause, "finish the apply or roll back; to end the access now, apply with --revoke-now")
 }

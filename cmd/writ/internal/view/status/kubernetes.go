@@ -78,7 +78,7 @@ func (r *KubernetesReport) noteUnread(area health.Area, subject string, err erro
 func (r *KubernetesReport) checkServer(ctx context.Context, c *client.Client) {
 	err := c.Ready(ctx)
 	if apierrors.IsInternalError(err) || apierrors.IsServiceUnavailable(err) {
-		r.AddProblem(health.Servers, "ServerNotReady", "server "+r.Server, "it is not ready: "+err.Error(), "run 'kubectl get --raw /readyz?verbose'")
+		r.AddProblem(health.Servers, codeServerNotReady, "server "+r.Server, "it is not ready: "+err.Error(), "run 'kubectl get --raw /readyz?verbose'")
 		return
 	}
 	r.noteUnread(health.Servers, "readiness of the server", err)
@@ -93,7 +93,7 @@ func (r *KubernetesReport) checkNamespace(ctx context.Context, c *client.Client)
 	subject := "namespace " + r.Namespace
 	_, err := c.Get(ctx, api.Namespace.Key("", r.Namespace))
 	if apierrors.IsNotFound(err) {
-		r.AddProblem(health.Workloads, "NamespaceMissing", subject, "it does not exist", "correct -n; see 'writ get namespaces'")
+		r.AddProblem(health.Workloads, codeNamespaceMissing, subject, "it does not exist", "correct -n; see 'writ get namespaces'")
 		return
 	}
 	r.noteUnread(health.Workloads, subject, err)

@@ -19,7 +19,7 @@ const cutOffWindow = 10 * time.Minute
 func (r *KubernetesReport) checkEnforcement(s *liveaccess.State) {
 	const remedy = "unless an apply is running, apply it again without --no-wait; delete the pods that it reports as staying"
 	for _, u := range s.Unenforced {
-		r.AddProblem(health.Releases, "NotEnforced", "release "+u.Release, u.DescribeCause(), remedy)
+		r.AddProblem(health.Releases, codeNotEnforced, "release "+u.Release, u.DescribeCause(), remedy)
 
 		i := slices.IndexFunc(r.Releases, func(x Release) bool { return x.Namespace+"/"+x.Name == u.Release })
 		if i >= 0 && r.Releases[i].State == stateReady {
@@ -59,7 +59,7 @@ func (r *KubernetesReport) checkCutOffs(s *liveaccess.State) {
 
 		subject := record.Workload.Kind + " " + record.Namespace + "/" + record.Workload.Name
 		cause := "the NetworkPolicies now deny its connections to " + api.FormatDestination(name, record.Port, string(record.Protocol)) + ", which used to be answered"
-		r.AddProblem(health.Workloads, "ConnectionCutOff", subject, cause, "run 'writ get refused -n "+record.Namespace+"'")
+		r.AddProblem(health.Workloads, codeConnectionCutOff, subject, cause, "run 'writ get refused -n "+record.Namespace+"'")
 	}
 }
 

@@ -39,7 +39,7 @@ func (r *KubernetesReport) checkSync(ctx context.Context, c *client.Client) {
 	for _, s := range sources {
 		if failure := s.DescribeFailure(); failure != "" && !s.Spec.Suspend {
 			remedy := fmt.Sprintf("run 'writ sync status %s -n %s'", s.Name, s.Namespace)
-			r.AddProblem(health.Addons, "SyncFailed", "Source "+s.Namespace+"/"+s.Name, failure, remedy)
+			r.AddProblem(health.Addons, codeSyncFailed, "Source "+s.Namespace+"/"+s.Name, failure, remedy)
 		}
 	}
 }
@@ -114,7 +114,7 @@ func (r *KubernetesReport) checkAddon(ctx context.Context, c *client.Client, k a
 	if ready == 0 || ready < wanted {
 		a.State = stateNotReady
 		namespace := list.Items[0].Namespace()
-		r.AddProblem(health.Addons, "AddonNotReady", k.Kind+" "+namespace+"/"+name, a.Message+" are ready", health.SuggestDescribe(k.Kind, namespace, name))
+		r.AddProblem(health.Addons, codeAddonNotReady, k.Kind+" "+namespace+"/"+name, a.Message+" are ready", health.SuggestDescribe(k.Kind, namespace, name))
 	}
 	return a
 }

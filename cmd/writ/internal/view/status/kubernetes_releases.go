@@ -72,7 +72,7 @@ func (r *KubernetesReport) checkReleases(ctx context.Context, c *client.Client) 
 			r.AddUnchecked(health.Releases, subject, release.Message)
 		case stateNotReady:
 			remedy := fmt.Sprintf("apply it again, or run 'writ rollback %s -n %s --target kube'", release.Name, release.Namespace)
-			r.AddProblem(health.Releases, "ReleaseNotReady", subject, release.Message, remedy)
+			r.AddProblem(health.Releases, codeReleaseNotReady, subject, release.Message, remedy)
 		}
 	}
 	return nil

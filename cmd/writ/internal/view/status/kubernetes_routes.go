@@ -14,8 +14,6 @@ import (
 	"github.com/writ-dev/writ/cluster/reference"
 )
 
-const codeRouteNotServed = "RouteNotServed"
-
 // checkGatewayRoutes reports the Gateway API routes that are refused, or that lack a backend.
 func (r *KubernetesReport) checkGatewayRoutes(ctx context.Context, c *client.Client) error {
 	discovery, err := c.Discover(ctx)
