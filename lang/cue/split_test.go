@@ -192,31 +192,37 @@ func TestSplitObstacles(t *testing.T) {
 
 // In these packages, the order of evaluation shows.
 func TestSplitKeepsOrder(t *testing.T) {
-	for _, source := range []string{
-		`first: web.documents.deployment
-web: app.#Worker & {name: "web", image: "web:1"}`,
+	const inParts = "evaluated in "
 
-		`names: [for k, _ in apps {k}]
+	for _, c := range []struct{ name, want, source string }{
+		{"a reference precedes its app", inParts, `first: web.documents.deployment
+web: app.#Worker & {name: "web", image: "web:1"}`},
+
+		{"a loop precedes its struct", inParts, `names: [for k, _ in apps {k}]
 apps: d: _
 apps: [string]: #T
-#T: x: *1 | int`,
+#T: x: *1 | int`},
 
-		`_first: #T
+		{"a loop leaves a cycle error", "evaluated whole: the order of evaluation decides whether it has a cycle", `_first: #T
 apps: d: _
 names: [for k, _ in apps {k}]
 apps: [string]: #T
-#T: x: *1 | int`,
+#T: x: *1 | int`},
 
-		`for k, v in apps {sums: (k): v.x}
+		{"comprehensions read each other", inParts, `for k, v in apps {sums: (k): v.x}
 #T: {x: *1 | int, w?: int, tags: [string]: int}
 if teams.b.w == _|_ {#T: tags: k: 1}
 apps: {if teams.c.x > 1 {e: {}}}
-teams: {[string]: #T, a: {}, b: {}, c: {}}`,
+teams: {[string]: #T, a: {}, b: {}, c: {}}`},
 	} {
-		e := &split.Evaluator{Backend: &countingBackend{isAlone: true}, Cache: &split.Cache{}}
-		if got := compareWithWhole(t.Context(), e, newSingleFile(source)); got.difference != "" {
-			t.Errorf("%s\n%s", source, got.difference)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			e := &split.Evaluator{Backend: &countingBackend{isAlone: true}, Cache: &split.Cache{}}
+
+			got := compareWithWhole(t.Context(), e, newSingleFile(c.source))
+			if got.difference != "" || !strings.HasPrefix(got.Summary.String(), c.want) {
+				t.Errorf("got %q, want %q\n%s", got.Summary, c.want, got.difference)
+			}
+		})
 	}
 }
 
