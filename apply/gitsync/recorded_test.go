@@ -75,7 +75,10 @@ func TestWaitCompletesFromRecord(t *testing.T) {
 	testenv.RequireSuite(t, "slow")
 	runOnTargets(t, func(t *testing.T, w *serverWorld) {
 		w.commit(podWith("first"))
-		w.source("shop", asDeployer)
+		if s := w.source("shop", asDeployer); s.Status.Rollout == nil {
+			t.Fatalf("no rollout has begun before Git is lost: %+v", s.Status)
+		}
+
 		w.loseGit()
 		if s := w.sync("shop", unchanged); s.Status.Rollout != nil || mentions(s, api.SourceMaintained) {
 			t.Errorf("the rollout has not ended: %+v", s.Status)

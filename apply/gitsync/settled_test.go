@@ -76,56 +76,65 @@ func (w *serverWorld) rollBack() {
 // After any sequence of events, the commit that a Source calls applied has an empty plan.
 func TestAppliedCommitHasEmptyPlan(t *testing.T) {
 	testenv.RequireSuite(t, "slow")
-	steps := 40
+	t.Parallel()
+
+	steps := 14
 	if os.Getenv("WRIT_FULL") != "" {
-		steps = 400
+		steps = 140
 	}
 
-	runOnTargets(t, func(t *testing.T, w *serverWorld) {
-		random := rand.New(rand.NewPCG(3, 4))
-		pick := func(values ...string) string { return values[random.IntN(len(values))] }
-		formatManifests := func() string {
-			return consumer + configMap("a", pick("red", "blue")) + configMap(pick("b", "c"), "red")
-		}
-
-		w.replaceService("db")
-		w.commitMode("enforce")
-		w.commit(formatManifests())
-		w.source("shop", func(s *api.SourceSpec) {
-			asDeployer(s)
-			s.Gates.MaxDeletes = new(int32(100))
+	for _, seed := range []uint64{1, 2, 3} {
+		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+			runOnTargets(t, func(_ *testing.T, w *serverWorld) { w.runRandomEvents(seed, steps) })
 		})
-		applied := w.renderHead()
+	}
+}
 
-		events := []func(){
-			func() { w.commit(formatManifests()) },
-			func() { w.commit(pick("kind: [\n", formatManifests())) },
-			func() { w.commitMode(pick("enforce", "enforce", "provision")) },
-			func() { w.paint("a", "mauve") },
-			func() { w.remove(api.ConfigMap.Key("default", pick("a", "b", "c"))) },
-			func() { w.replaceService(pick("db", "green", "blue")) },
-			func() { w.remove(api.Service.Key("default", "db")) },
-			w.restart,
-		}
-		for step := range steps {
-			event := random.IntN(len(events))
-			isDown := random.IntN(2) == 0
-			t.Logf("step %d: event %d, Git is down: %t", step, event, isDown)
+// runRandomEvents checks after each event that the applied commit has an empty plan.
+func (w *serverWorld) runRandomEvents(seed uint64, steps int) {
+	random := rand.New(rand.NewPCG(seed, 4))
+	pick := func(values ...string) string { return values[random.IntN(len(values))] }
+	formatManifests := func() string {
+		return consumer + configMap("a", pick("red", "blue")) + configMap(pick("b", "c"), "red")
+	}
 
-			events[event]()
-			restore := func() {}
-			if isDown {
-				restore = w.hideRepository()
-			}
-			s := w.sync("shop", unchanged)
-			restore()
-
-			if strings.HasSuffix(s.Status.AppliedRevision, w.repo.Git("rev-parse", "HEAD")) {
-				applied = w.renderHead()
-			}
-			w.wantEmptyPlan(applied)
-		}
+	w.replaceService("db")
+	w.commitMode("enforce")
+	w.commit(formatManifests())
+	w.source("shop", func(s *api.SourceSpec) {
+		asDeployer(s)
+		s.Gates.MaxDeletes = new(int32(100))
 	})
+	applied := w.renderHead()
+
+	events := []func(){
+		func() { w.commit(formatManifests()) },
+		func() { w.commit(pick("kind: [\n", formatManifests())) },
+		func() { w.commitMode(pick("enforce", "enforce", "provision")) },
+		func() { w.paint("a", "mauve") },
+		func() { w.remove(api.ConfigMap.Key("default", pick("a", "b", "c"))) },
+		func() { w.replaceService(pick("db", "green", "blue")) },
+		func() { w.remove(api.Service.Key("default", "db")) },
+		w.restart,
+	}
+	for step := range steps {
+		event := random.IntN(len(events))
+		isDown := random.IntN(2) == 0
+		w.t.Logf("step %d: event %d, Git is down: %t", step, event, isDown)
+
+		events[event]()
+		restore := func() {}
+		if isDown {
+			restore = w.hideRepository()
+		}
+		s := w.sync("shop", unchanged)
+		restore()
+
+		if strings.HasSuffix(s.Status.AppliedRevision, w.repo.Git("rev-parse", "HEAD")) {
+			applied = w.renderHead()
+		}
+		w.wantEmptyPlan(applied)
+	}
 }
 
 func TestSettingsAreNotDrift(t *testing.T) {
