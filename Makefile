@@ -37,8 +37,9 @@ ORDERED_PACKAGES = $(if $(filter ./...,$(PACKAGES)),./cmd/writ $(SYSTEMTEST) ./c
 TESTREPORT := $(filter-out %_test.go,$(wildcard .ci/tools/testreport/*.go))
 
 # runSuites runs the suites $(1). Flags of 'go test' may follow it. 'make lint' vets.
+# Go's cache of results does not know which binary the scripts run.
 runSuites = @$(if $(ON_RELEASE),$(MAKE) -s $(BIN)/writ-$(RELEASE) && WRIT_BINARY=$(BIN)/writ-$(RELEASE)) WRIT_TEST_RUN="$$(date) $$$$" \
-  $(GO) run $(TESTREPORT) -go '$(GO)' -suites $(1) -packages '$(ORDERED_PACKAGES)' -run '$(value RUN)' $(if $(TIMES),-times) $(if $(VERBOSE),-verbose) -- -vet=off
+  $(GO) run $(TESTREPORT) -go '$(GO)' -suites $(1) -packages '$(ORDERED_PACKAGES)' -run '$(value RUN)' $(if $(TIMES),-times) $(if $(VERBOSE),-verbose) -- -vet=off $(if $(ON_RELEASE)$(WRIT_BINARY),-count=1)
 
 # The tests are bound by CPU time. Four at once keep two cores busy while some wait for a server.
 JOBS ?= $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > 4 ? n : 4)))

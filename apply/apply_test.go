@@ -680,7 +680,7 @@ func TestImpact(t *testing.T) {
 		"release default/app: 1 to change, 1 to delete, 3 unchanged",
 		"  ~ Dependency.writ.dev default/d1",
 		`      .spec.target.service.ports[0]: 6379 -> 6380`,
-		"  - Dependency.writ.dev default/d2: no longer in the bundle",
+		"  - Dependency.writ.dev default/d2: no longer in the documents",
 		"  + default/Deployment/web may now reach default/store:6380",
 		"  - default/Deployment/web may no longer reach default/store:6379",
 	} {

@@ -60,7 +60,7 @@ func (e *CanaryError) buildDiagnostics() (list diag.List) {
 
 	switch {
 	case e.Failure == "" && !e.Removed:
-		d.Message = fmt.Sprintf("is held at %s; the old pods keep serving beside the new ones", cmp.Or(e.State, "its canary"))
+		d.Message = fmt.Sprintf("is held at %s; the old pods keep serving beside the new pods", cmp.Or(e.State, "its canary"))
 		d.Hint = "apply again to continue, or remove the new pods with " + rollback
 		return append(list, d)
 	case e.Failure == "":

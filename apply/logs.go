@@ -106,7 +106,12 @@ func readRun(ctx context.Context, logs MetricsClient, pod *corev1.Pod, s corev1.
 	if exit != nil {
 		subject += fmt.Sprintf(", exit code %d", exit.ExitCode)
 	}
-	log.Title = fmt.Sprintf("%s of %s, started %d times:", what, subject, s.RestartCount+1)
+
+	starts := "once"
+	if s.RestartCount > 0 {
+		starts = fmt.Sprintf("%d times", s.RestartCount+1)
+	}
+	log.Title = fmt.Sprintf("%s of %s, started %s:", what, subject, starts)
 	return log
 }
 

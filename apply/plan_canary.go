@@ -59,7 +59,7 @@ func (p *planner) describeHolds(ctx context.Context) (err error) {
 			return err
 		}
 		if it.hold.EndsCanary {
-			it.Why = "the pods of its canary are removed, and the old ones stay"
+			it.Why = "the pods of its canary are removed, and the old pods stay"
 		} else if len(it.hold.UnlistedPaths) > 0 {
 			it.Why = "its pods are replaced; its canary has already changed " + some(it.hold.UnlistedPaths)
 		}

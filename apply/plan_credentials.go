@@ -63,7 +63,7 @@ func (p *planner) warnOfOldLogins(logins []lower.OldLogin) {
 		} else if !l.Until.IsZero() {
 			until = "until its rollout is complete"
 		}
-		p.warnOnce(fmt.Sprintf("the old login of %s stays valid %s; the first apply after that ends it", l.Consumer, until))
+		p.warnOnce(fmt.Sprintf("the old credentials of %s stay valid %s; the first apply after that revokes them", l.Consumer, until))
 	}
 }
 
@@ -93,6 +93,6 @@ func (p *planner) checkLostPassword(it *item) diag.List {
 	return diag.List{{
 		Code: api.CodeBinding, Pos: it.Pos, Object: it.Key.String(),
 		Message: "the password that the pods of " + consumer.Key().String() + " have is lost with its Secrets",
-		Hint:    "change the dependency's field rotate, so that new pods get a new login",
+		Hint:    "change the dependency's field rotate, so that new pods get new credentials",
 	}}
 }

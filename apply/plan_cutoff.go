@@ -180,7 +180,7 @@ func (r *accessReader) describeUnreadCallers(namespace string, kinds []api.Kind)
 	}
 
 	if len(unread) > 0 {
-		warnings = append(warnings, fmt.Sprintf("you may not list %s in %s, so the callers that those name are unknown", some(unread), namespace))
+		warnings = append(warnings, fmt.Sprintf("you may not list %s in %s, so the callers that these objects name are unknown", some(unread), namespace))
 	}
 	if !r.canList(api.NetworkPolicy, "") {
 		warnings = append(warnings, fmt.Sprintf("you may not list other namespaces, so their routes, monitors and Dependencies that lead to %s are unknown", namespace))

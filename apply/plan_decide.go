@@ -84,6 +84,16 @@ const (
 	reservedHint    = "rename it"
 )
 
+// adviseOnSharedObject says what to do with a document that another release holds.
+func adviseOnSharedObject(document object.Object) string {
+	const rename = "if only the project's directory name differs, set name in writ.yaml"
+	if api.ServiceClassKind.Is(document) || api.BlueprintKind.Is(document) {
+		return "a class serves the whole cluster, so only one release can own it: move it to a project of its own, " +
+			"apply that project with --adopt, and leave the class out of each environment that shares this cluster; " + rename
+	}
+	return "remove it from one of the two releases; --adopt takes it over from the other; " + rename
+}
+
 // checkDocument returns why a document cannot be part of the release, if it cannot.
 func (p *planner) checkDocument(ctx context.Context, it *item) (code, message, hint string) {
 	holder := p.release.FindHolder(it.Key, it.live)
@@ -99,7 +109,7 @@ func (p *planner) checkDocument(ctx context.Context, it *item) (code, message, h
 	case record.IsReserved(it.Key) && !p.backend.servesWritKinds():
 		return codeRecord, reservedMessage, reservedHint
 	case holder != nil && !p.options.Adopt && !it.moved && !p.release.Outranks(holder, it.live):
-		return "APPLY002", "belongs to release " + holder.Name(), "remove it from one of the two releases; --adopt takes it over from the other; if only the project's directory name differs, set name in writ.yaml"
+		return "APPLY002", "belongs to release " + holder.Name(), adviseOnSharedObject(it.doc)
 	case it.live.IsZero():
 	case !p.options.Adopt && p.release.FindHiddenAdopter(it.live) != "":
 		return "APPLY002", "belongs to release " + p.release.FindHiddenAdopter(it.live), "remove it from this release; --adopt takes it back"

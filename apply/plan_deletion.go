@@ -218,7 +218,7 @@ func (p *planner) moveDeletionsFirst(err error, items []*item) (moved bool) {
 		at := slices.Index(p.items, rejected)
 		for i := at + 1; at >= 0 && i < len(p.items); i++ {
 			if it := p.items[i]; it.Action == Delete && (!it.Deferred || !isUsable(it.Key)) && holding.Explains(it.live, rejected.Key, c.message) {
-				it.Deferred, it.Why = false, "no longer in the bundle; deleted first, to make way for "+rejected.Key.String()
+				it.Deferred, it.Why = false, "no longer in the documents; deleted first, to make way for "+rejected.Key.String()
 				it.successor = rejected
 				p.items, moved = slices.Insert(slices.Delete(p.items, i, i+1), at, it), true
 				break

@@ -20,7 +20,7 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-// Login is a Secret with the login of an existing service or of an operator's instance.
+// Login is a Secret with the credentials of an existing service or of an operator's instance.
 // A [Run] waits until it can be used.
 type Login struct {
 	// Secret identifies the Secret, and Pos is where it is named.
@@ -106,7 +106,7 @@ func (it *item) findLogin() (_ Login, consumer object.Key) {
 func (p *planner) planLogin(ctx context.Context, login Login, consumer object.Key) (*api.Problem, error) {
 	if i := slices.IndexFunc(p.items, func(it *item) bool { return it.Key == login.Secret }); i >= 0 {
 		if secret := p.items[i]; secret.Action == Delete {
-			return &api.Problem{Message: "the plan deletes " + login.Secret.String() + ", which holds a provider's login", Hint: "keep its document, or name another Secret"}, nil
+			return &api.Problem{Message: "the plan deletes " + login.Secret.String() + ", which holds a provider's credentials", Hint: "keep its document, or name another Secret"}, nil
 		} else if !secret.doc.IsZero() {
 			p.warnOfEmptyKeys(login, cmp.Or(secret.result, secret.live))
 			return login.validate(cmp.Or(secret.result, secret.live)), nil
@@ -115,7 +115,7 @@ func (p *planner) planLogin(ctx context.Context, login Login, consumer object.Ke
 
 	live, err := request.Get(ctx, p.client, login.Secret)
 	if apierrors.IsForbidden(err) {
-		p.warnOnce("the login in " + login.Secret.String() + " is not verified, because you may not read it")
+		p.warnOnce("the credentials in " + login.Secret.String() + " are not verified, because you may not read the Secret")
 		login.Keys = nil
 	} else if err != nil {
 		return nil, err
@@ -157,7 +157,7 @@ func (p *planner) warnOfEmptyKeys(login Login, secret object.Object) {
 	data := lower.ReadData(secret)
 	for _, key := range login.Keys {
 		if value, ok := data[key]; ok && len(value) == 0 {
-			p.warnOnce(fmt.Sprintf("key %q of %s is empty; set it, unless the provider accepts a login without it", key, login.Secret))
+			p.warnOnce(fmt.Sprintf("key %q of %s is empty; set it, unless the provider accepts credentials without it", key, login.Secret))
 		}
 	}
 }

@@ -26,7 +26,7 @@ func (p *planner) describeOtherPolicies(ctx context.Context, c *accessComparison
 
 	warnings := describePluginPolicies(ctx, p.client, served, p.listPolicyEnds())
 	if len(warnings) > 0 && slices.ContainsFunc(change.rolloutPolicies, lower.IsOpenPolicy) {
-		warnings = append(warnings, "where policies of other kinds isolate the pods, the rollout policies may allow what those deny, until the release is ready")
+		warnings = append(warnings, "where policies of other kinds isolate the pods, the rollout policies may allow what the other policies deny, until the release is ready")
 	}
 
 	if kept := c.listKeptPolicies(change.closed); len(kept) > 0 {

@@ -76,7 +76,7 @@ func (p *planner) prune(ctx context.Context) error {
 			continue
 		}
 		it := &item{kind: kind, live: live, retainedFor: i.RetainedFor}
-		it.Key, it.Action, it.Why = k, Delete, "no longer in the bundle"
+		it.Key, it.Action, it.Why = k, Delete, "no longer in the documents"
 		it.LeftBy = p.findFormerOwner(live)
 		if it.LeftBy != "" {
 			it.Why = "has the old selector of Deployment " + it.LeftBy

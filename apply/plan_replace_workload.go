@@ -76,7 +76,7 @@ func (p *planner) planSelectorChange(ctx context.Context, it *item) (sets []obje
 	return sets, nil
 }
 
-const podsStopFirst = "its pods stop before the new ones are ready"
+const podsStopFirst = "its pods stop before the new pods are ready"
 
 // findFormerOwner returns the name of the Deployment that made a pruned ReplicaSet, or "".
 func (p *planner) findFormerOwner(live object.Object) string {

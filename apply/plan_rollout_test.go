@@ -45,7 +45,7 @@ func TestRollouts(t *testing.T) {
 	if err := p.Print(&out, true); err != nil {
 		t.Fatal(err)
 	}
-	for _, line := range []string{"Deployment.apps default/web: 2 replaced by 2, for .spec.template.spec.containers[name=main].image", "Deployment.apps default/old: 2 stop", "cpu requests: 2 -> 2500m"} {
+	for _, line := range []string{"Deployment.apps default/web: replaces 2 pods with 2, because .spec.template.spec.containers[name=main].image changes", "Deployment.apps default/old: stops 2 pods", "cpu requests: 2 -> 2500m"} {
 		if !strings.Contains(out.String(), line) {
 			t.Errorf("printed plan lacks %q:\n%s", line, &out)
 		}
@@ -131,7 +131,7 @@ func TestNewDaemonSetStartsPods(t *testing.T) {
 
 	var out bytes.Buffer
 	err := newWorld(t).plan(bundle(t, doc)).Print(&out, false)
-	if err != nil || !strings.Contains(out.String(), "default/agent: one starts on each eligible node") {
+	if err != nil || !strings.Contains(out.String(), "default/agent: starts one pod on each eligible node") {
 		t.Errorf("got %v and:\n%s", err, &out)
 	}
 }

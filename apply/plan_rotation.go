@@ -71,7 +71,7 @@ func (p *planner) planRotations() error {
 		}
 		if p.endsLoginAtOnce(it) {
 			urgent = append(urgent, user)
-			p.warnOnce(fmt.Sprintf("the login of %s/%s ends at once, so running pods cannot log in until they have the new one", it.Key.Namespace, lower.TrimBindingPrefix(it.doc)))
+			p.warnOnce(fmt.Sprintf("the credentials of %s/%s are revoked at once, so running pods cannot connect until they have the new credentials", it.Key.Namespace, lower.TrimBindingPrefix(it.doc)))
 		}
 		errs = append(errs, p.checkLostPassword(it)...)
 	}

@@ -238,23 +238,30 @@ func (p *Plan) printRollouts(out *printer) {
 		text := ""
 		switch {
 		case r.PerNode:
-			text = "one starts on each eligible node"
+			text = "starts one pod on each eligible node"
 		case r.Starts > 0 && r.Stops > 0 && r.Provisioned:
-			text = "the provisioned instance restarts, for " + r.Path
+			text = "the provisioned instance restarts, because " + r.Path + " changes"
 		case r.Rebound:
-			text = fmt.Sprintf("%d replaced by %d, for the new variables of its Dependencies", r.Stops, r.Starts)
+			text = fmt.Sprintf("replaces %s with %d, because the variables of its Dependencies change", formatPodCount(r.Stops), r.Starts)
 		case r.Starts > 0 && r.Stops > 0:
-			text = fmt.Sprintf("%d replaced by %d, for %s%s", r.Stops, r.Starts, r.Path, at(r.Pos))
+			text = fmt.Sprintf("replaces %s with %d, because %s changes%s", formatPodCount(r.Stops), r.Starts, r.Path, at(r.Pos))
 		case r.Starts > 0:
-			text = fmt.Sprintf("%d start", r.Starts)
+			text = "starts " + formatPodCount(r.Starts)
 		default:
-			text = fmt.Sprintf("%d stop", r.Stops)
+			text = "stops " + formatPodCount(r.Stops)
 		}
 		out.line("", "    %s: %s", r.Key, text)
 	}
 	for _, c := range p.Capacity {
 		out.line("", "    %s requests: %s -> %s", c.Resource, c.Before, c.After)
 	}
+}
+
+func formatPodCount(n int64) string {
+	if n == 1 {
+		return "1 pod"
+	}
+	return fmt.Sprintf("%d pods", n)
 }
 
 // maxRollouts is how many workloads are listed.

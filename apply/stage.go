@@ -176,7 +176,7 @@ func (s Stage) listAwaited() []object.Key {
 func (p *Plan) describeStage(s Stage) string {
 	switch pre, _ := p.findHookPhases(); {
 	case s.Phase == PhasePrepare && len(p.ListHooks(PhasePre)) == 0:
-		return "prepare the logins, and wait until they can be used"
+		return "prepare the credentials, and wait until they can be used"
 	case s.Phase == PhasePrepare:
 		return "apply what the hooks need"
 	case s.AwaitsOldPods:

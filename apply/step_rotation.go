@@ -64,7 +64,7 @@ func (s *learnStep) advance(ctx context.Context) (status, error) {
 func (s *learnStep) awaitFiles(lacking []string) status {
 	cause := &LoginError{Pending: true, Problems: diag.List{{
 		Code: api.CodeBinding, Object: s.Secret.String(), Hint: "check the node of that pod, and apply again",
-		Message: "its new logins have not reached pod " + some(lacking) + "; consumers keep their old ones",
+		Message: "its new credentials have not reached pod " + some(lacking) + "; consumers keep their old credentials",
 	}}}
 	if time.Since(s.begun) > 2*kubeletDelay {
 		return fail(cause)
@@ -99,9 +99,9 @@ func (s *learnStep) refreshProviders(ctx context.Context) (lacking []string, _ e
 	switch {
 	case len(lacking) > 0:
 	case isUnknown:
-		s.waitUntil(s.begun.Add(kubeletDelay+providerDelay), "the provider's files cannot be read, so it gets %s to learn its new logins")
+		s.waitUntil(s.begun.Add(kubeletDelay+providerDelay), "the provider's files cannot be read, so it gets %s to learn the new credentials")
 	case hasPods:
-		s.waitUntil(time.Now().Add(providerDelay), "the provider has the files of its new logins, and gets %s to accept them")
+		s.waitUntil(time.Now().Add(providerDelay), "the provider has the files with the new credentials, and gets %s to accept them")
 	default:
 		s.learned = time.Now() // a pod that has yet to start reads them then
 	}

@@ -107,7 +107,7 @@ func (t *peerTable) reportUnreachable(self *corev1.Node, whom string, err error)
 		delete(t.warned, whom)
 		return
 	}
-	message := fmt.Sprintf("pods on %s cannot reach pods on %s, so Services skip those: %v", self.Name, whom, err)
+	message := fmt.Sprintf("pods on %s cannot reach pods on %s, so Services skip these pods: %v", self.Name, whom, err)
 	if t.warned[whom] != message {
 		t.warned[whom] = message
 		t.a.warnAboutNode(self, "PodNetworkUnreachable", message)

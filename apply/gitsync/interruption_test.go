@@ -9,7 +9,7 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-const interruptsWeb = "interrupts Deployment.apps default/web: its pods stop before the new ones start"
+const interruptsWeb = "interrupts Deployment.apps default/web: its pods stop before the new pods start"
 
 // commitRecreated commits a Deployment that serves, and that any change interrupts.
 func (w *world) commitRecreated(project, config, more string) {

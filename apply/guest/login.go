@@ -51,7 +51,7 @@ func (g *Guest) chooseLogin(ctx context.Context, documents []render.Document) er
 
 	live, err := g.client.Get(ctx, documents[i].Object.Key())
 	if err != nil {
-		return fmt.Errorf("read the instance's logins: %w", err)
+		return fmt.Errorf("read the instance's credentials: %w", err)
 	}
 
 	g.login = &login{secret: live.Key(), username: userPrefix + strings.ReplaceAll(g.job.Name(), "-", "_"), password: password}

@@ -40,7 +40,7 @@ func ResolveBinding(s State, d *api.Dependency, deriveLogin func(*api.Binding, i
 	if d.Spec.Target.Class != "" {
 		instance := FindBinding(s, d)
 		if instance == nil || instance.Spec.Active == 0 {
-			return ResolvedBinding{}, "its instance has yet to learn the login"
+			return ResolvedBinding{}, "its instance has yet to learn the credentials"
 		}
 		username, password := deriveLogin(instance, instance.Spec.Active)
 		credentials = map[string]string{"username": username, "password": password}

@@ -1,13 +1,13 @@
 package api
 
 // ExistingBinding makes a Service or an external host stand in for an instance of a
-// ServiceClass. The consumer gets the same kind of binding, with a login from a Secret.
+// ServiceClass. The consumer gets the same kind of binding, with credentials from a Secret.
 type ExistingBinding struct {
 	// Class is the ServiceClass that the target stands in for. It supplies the type of
 	// the binding and its templates, but not its fixed entries or its uriSuffix, which
 	// describe provisioned instances. Required.
 	Class string `json:"class"`
-	// Secret names the Secret with the login, in the namespace of the Dependency. It
+	// Secret names the Secret with the credentials, in the namespace of the Dependency. It
 	// need not exist yet: the consumer's pods wait for it.
 	// If pods are running, an apply changes no workload until the Secret is complete, and
 	// first applies a custom resource that names it, such as an ExternalSecret.

@@ -81,7 +81,7 @@ type BindingTemplate struct {
 	Templates map[string]string `json:"templates,omitempty"`
 	// Passwords gives each consumer its own user name and password. The default is
 	// false.
-	// The provider finds a file for each valid login in
+	// The provider finds a file for each valid user in
 	// /var/run/secrets/writ.dev/consumers, named after the user and holding the password.
 	// It must follow changes within 10 seconds.
 	Passwords bool `json:"passwords,omitempty"`

@@ -21,7 +21,7 @@ type BlueprintOperator struct {
 	// Selector has labels of its pods, for the NetworkPolicies that are written before
 	// the Service exists. Required.
 	Selector map[string]string `json:"selector"`
-	// Secret is the name of the Secret with the login. Required.
+	// Secret is the name of the Secret with the credentials. Required.
 	Secret string `json:"secret"`
 	// Keys maps the binding's entries to keys of that Secret. The default is username
 	// and password.

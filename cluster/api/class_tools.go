@@ -16,7 +16,7 @@ type ClassTools struct {
 	// Format is "postgresql" or "mysql" for SQL of that dialect. Writ then detects a file that
 	// is cut off, and removes owners, grants and definers. By default, the stream is not changed.
 	Format string `json:"format,omitempty"`
-	// Check is repeated until the login works, and prints one line that identifies the server.
+	// Check is repeated until the credentials work, and prints one line that identifies the server.
 	Check []string `json:"check,omitempty"`
 	// Client opens the class's own client for 'writ exec'. The user's command, if any, follows as
 	// further arguments, and must then run in its place, with the variables that log clients in.

@@ -121,7 +121,7 @@ type DependencySpec struct {
 	// name of an entry of the binding, such as "uri", or text that refers to entries as
 	// ${NAME}. A target without a class has the entries host, port and url.
 	// The last two need exactly one port. The scheme comes from its appProtocol, name or
-	// number, and is otherwise http. After "://", a login is percent-encoded, unless it is
+	// number, and is otherwise http. After "://", a user name or password is percent-encoded, unless it is
 	// written as ${password|raw}. $${ stands for ${. A container can refer to the
 	// variables as $(NAME).
 	Env *map[string]string `json:"env,omitempty"`

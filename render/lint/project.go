@@ -2,6 +2,7 @@ package lint
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -354,7 +355,9 @@ func (v *survey) sameEnvironments() {
 				_, takes := slices.BinarySearch(o.Inputs, name)
 				return !takes && !o.Any
 			})
-			out = append(out, fmt.Sprintf("%q %q %q", key(t), t.Namespace, inputs))
+
+			patches, _ := json.Marshal(t.Settings.Patches) // they consist of strings and numbers
+			out = append(out, fmt.Sprintf("%q %q %q %q %s", key(t), t.Namespace, inputs, t.Settings.Helm.Values, patches))
 		}
 		return out
 	}

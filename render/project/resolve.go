@@ -260,14 +260,14 @@ func (r *resolution) selectReaders(units []render.Target, isAll bool) (Config, e
 		return r.selectUnits(units, isAll)
 	case r.purpose == ToDeploy:
 		entry := filepath.Join(r.nameProjectDir(), filepath.FromSlash(units[0].Entry))
-		return r.config, diag.List{r.describe("PROJECT", "is only a piece of a program of", "name "+shellword.Quote(entry)+" instead")}
+		return r.config, diag.List{r.describe("PROJECT", "is only one file or directory of a program in", "name "+shellword.Quote(entry)+" instead")}
 	}
 	return r.config, nil
 }
 
 func (r *resolution) resolveOutsideUnits() (Config, error) {
 	c := r.config
-	const problem = "is no unit of"
+	const problem = "is not listed as a unit in"
 	hint := "add it to the units, give it a " + render.ProjectFile + " of its own, or name the project's directory, " + shellword.Quote(r.nameProjectDir())
 
 	namesProject := r.selectsEnvironment() || len(c.Units) > 0

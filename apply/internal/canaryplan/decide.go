@@ -136,7 +136,7 @@ func checkOverlap(d Deployment) error {
 		return d.refuse("its canary and its old pods would use different data, because "+d.ProviderMove, hint)
 	case d.LosesLogin:
 		hint := "pass --skip-canaries, or rotate without " + api.RotateNow
-		return d.refuse("its old pods would lose their login while its canary runs", hint)
+		return d.refuse("its old pods would lose their credentials while its canary runs", hint)
 	case d.Unreachable != "":
 		hint := "keep a targetPort name that both versions have, or let the new pods serve the old port too; --skip-canaries replaces the pods without a check"
 		return d.refuse("the pods of its canary cannot get requests, because "+d.Unreachable, hint)

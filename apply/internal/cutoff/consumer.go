@@ -85,7 +85,7 @@ func (f *finder) adviseConsumer(consumer object.Key, endpoints []access.Connecti
 	for _, e := range endpoints {
 		obstacle := f.After.Policies.FindObstacle(consumer, e.Backend, e.TargetPort, e.Protocol)
 		if obstacle != nil && obstacle.Workload == consumer {
-			return "leave the pods' labels and port numbers as they are; or else apply that release right after this one, since its policy has the old ones"
+			return "leave the pods' labels and port numbers as they are; or else apply that release right after this one, since its policy names the old labels and ports"
 		}
 	}
 	return fmt.Sprintf("give the Service an Offer that admits //%s:%s", consumer.Namespace, consumer.Name)
@@ -176,7 +176,7 @@ func (f *finder) checkIncoming(namespace string, c api.ObservedConnection) {
 	}
 	is := f.After.Policies.EvaluateIncoming(namespace, c)
 	if is == access.Unknown && c.Peer.Namespace != "" && !f.SeesWorkloads(c.Peer.Namespace) {
-		cut.Hint = "ask its owner whether its pods have the labels that you admit; an Offer needs those of a release with provision or enforce"
+		cut.Hint = "ask its owner whether its pods have the labels that you admit; an Offer needs the pod labels of a release with provision or enforce"
 	}
 	f.record(cut, f.Before.Policies.EvaluateIncoming(namespace, c), is)
 }

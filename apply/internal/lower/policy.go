@@ -75,8 +75,8 @@ func (c *compiler) buildPolicies() {
 	c.allowHostPorts()
 	c.allowCallersToWorkloads()
 	c.warn("Kubernetes enforces these policies only if its network plugin supports them, and any other NetworkPolicy can only widen access. " +
-		"It does not enforce: who may set a pod's labels or mount a binding Secret, per-pod DNS, start: ready, or the end of open connections. " +
-		"There are no identity tokens")
+		"Unlike Writ's cluster, Kubernetes lets anyone who can create pods use another workload's labels and credentials, " +
+		"resolves undeclared names, keeps open connections when access ends, and supports neither 'start: ready' nor identity tokens")
 }
 
 // isServed reports whether a Service, which may be nil, is in the release and leads to its pods.

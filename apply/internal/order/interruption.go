@@ -178,14 +178,14 @@ func (g *graph) findStop(n *node) {
 	const replicate = "run two replicas or more, or apply in a maintenance window"
 	switch counts := countPods(n.Live); {
 	case n.MakesWayFor.Name != "":
-		g.interrupt(n, ReasonNoOverlap, "its pods stop before those of "+n.MakesWayFor.String()+" can start", "apply in a maintenance window")
+		g.interrupt(n, ReasonNoOverlap, "its pods stop before the pods of "+n.MakesWayFor.String()+" can start", "apply in a maintenance window")
 	case !n.wantsPods():
 	case n.IsReplaced && !n.KeepsPods:
-		g.interrupt(n, ReasonReplaced, "it is deleted and created again, so its pods stop before the new ones are ready", "give the workload a new name")
+		g.interrupt(n, ReasonReplaced, "it is deleted and created again, so its pods stop before the new pods are ready", "give the workload a new name")
 	case n.IsProvisioned && counts.wanted == 1, lower.IsOfInstance(n.Live) && counts.wanted == 1:
 		g.interrupt(n, ReasonRestart, "the only server of this instance restarts", "apply in a maintenance window")
 	case isRecreated(n.Desired):
-		g.interrupt(n, ReasonNoOverlap, "its pods stop before the new ones start, because the strategy is Recreate", "use the strategy RollingUpdate if two versions can run together")
+		g.interrupt(n, ReasonNoOverlap, "its pods stop before the new pods start, because the strategy is Recreate", "use the strategy RollingUpdate if two versions can run together")
 	case !n.is(api.Deployment) && counts.wanted == 1:
 		g.interrupt(n, ReasonRestart, "its only pod stops before the new one starts", replicate)
 	case stopsAllPods(n.Desired):

@@ -74,7 +74,7 @@ func (g *graph) delaySwitch(s *service, served []*version) {
 
 	starting := g.listStarting(s.final)
 	if g.IsUnordered && len(starting) > 0 {
-		g.interruptService(s, ReasonUnordered, "it leaves its ready pods before the new ones are ready", "apply the other changes first")
+		g.interruptService(s, ReasonUnordered, "it leaves its ready pods before the new pods are ready", "apply the other changes first")
 		return
 	}
 	if len(g.listProviders(s.final)) == 0 {

@@ -70,7 +70,7 @@ func (g *graph) buildBridge(s *service, served []*version) {
 	}
 	if widened := s.widen(); len(widened.Spec.Selector) == 0 || s.IsReplaced || slices.ContainsFunc(g.listSelected(widened), isStranger) {
 		s.bridge = nil
-		g.interruptService(s, ReasonNoOverlap, fmt.Sprintf("it leaves the old pods of %s before the new ones are ready, because no selector matches only those", served[0].workload.Key),
+		g.interruptService(s, ReasonNoOverlap, fmt.Sprintf("it leaves the old pods of %s before the new pods are ready, because no selector matches only the old pods", served[0].workload.Key),
 			"give the pods a label that stays")
 	}
 }

@@ -44,7 +44,7 @@ func (s variables) describeRestart(consumer string) string {
 	case s.restarting > 0 && s.learnedAt.IsZero():
 		return fmt.Sprintf("pods of %s with old variables: %d", consumer, s.restarting)
 	case s.isRotating, s.restarting > 0:
-		return consumer + " restarts when its provider has learnt the new login"
+		return consumer + " restarts when its provider has learnt the new credentials"
 	}
 	return ""
 }

@@ -115,7 +115,7 @@ func describeConflict(host string, r, winner route) string {
 		by = "an Ingress of another namespace"
 	}
 	if host == unmatched {
-		return "the default backend serves only this Ingress's hosts, because all others go to that of " + by
+		return "the default backend serves only this Ingress's hosts, because all other hosts go to the default backend of " + by
 	}
 	return fmt.Sprintf("%s%s is already routed by %s; change the host or the path", host, cmp.Or(r.path, "/"), by)
 }

@@ -50,7 +50,7 @@ func (r *resolution) findExplicitTool(source lang.Value) (string, bool) {
 	case 1:
 		return tools[0], true
 	default:
-		r.fail(source.Get(tools[1]), "its source has options for "+strings.Join(tools, " and ")+", which Argo CD refuses", "keep those of one tool")
+		r.fail(source.Get(tools[1]), "its source has options for "+strings.Join(tools, " and ")+", which Argo CD refuses", "keep the options of only one tool")
 		return "", false
 	}
 }

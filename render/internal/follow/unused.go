@@ -11,7 +11,7 @@ import (
 )
 
 // UnusedNote is added to an error that is reported as a warning.
-const UnusedNote = "only a warning: no entry point deploys this from a root, and it is no unit of writ.yaml"
+const UnusedNote = "only a warning: no entry point deploys this from a root, and writ.yaml does not list it as a unit"
 
 // isRoot reports whether a unit's tree reaches a cluster.
 func (f *follower) isRoot(u *unit) bool {

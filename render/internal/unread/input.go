@@ -138,7 +138,7 @@ func (p *Project) describeInput(input *writtenInput) diag.Diagnostic {
 			d.Message = hasNoEffect + "it is overridden wherever it is read"
 		}
 		for _, source := range input.hiddenBy {
-			d.Notes = append(d.Notes, diag.Note{Pos: locate(source.Pos), Text: "the input that hides it, of " + source.Where})
+			d.Notes = append(d.Notes, diag.Note{Pos: locate(source.Pos), Text: "it is overridden by this input of " + source.Where})
 		}
 		d.Hint = "remove one of them; a unit's input overrides an environment's, which overrides the project's"
 	case input.isDeclared:

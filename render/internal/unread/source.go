@@ -263,7 +263,7 @@ func (s *sourceSearch) explain(name string) (reason, hint string) {
 	case s.isBelowPackage(path.Dir(name)):
 		return "is in a subdirectory, which the CUE package above it does not include, and nothing imports it", "move it up, import its package, or " + listIt
 	}
-	return "is in a CUE package that is no unit, and that nothing imports", "import its package, or " + listIt
+	return "is in a CUE package that is not a unit, and that nothing imports", "import its package, or " + listIt
 }
 
 // isBelowMain reports whether a directory of the project above a file has a main.jsonnet.

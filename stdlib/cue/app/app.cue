@@ -74,7 +74,7 @@ package app
 	// name is the name of all documents. That of a Service has no dots.
 	name: #Name
 
-	// ports are the container ports, exposed through the Service. Public ones
+	// ports are the container ports, exposed through the Service. Public ports
 	// are also reachable from the host.
 	ports: [#PortName]: #Port
 	_ports: ports
@@ -139,7 +139,7 @@ package app
 	// disruptionBudget adds a PodDisruptionBudget.
 	disruptionBudget?: #DisruptionBudget
 
-	// canary tests a few pods of each new version before the old ones are replaced.
+	// canary tests a few pods of each new version before the old pods are replaced.
 	// A #StatefulApp cannot have one.
 	canary?: #Canary
 

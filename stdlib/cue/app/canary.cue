@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// #Canary runs a few pods of a new version beside the old ones. They must become and
+// #Canary runs a few pods of a new version beside the old pods. They must become and
 // stay ready, without a restart, an OOM kill, a refused connection or a new alert.
 #Canary: {
 	// pods has the number of new pods in each step: up to 10 increasing numbers, each
@@ -17,7 +17,7 @@ import (
 	duration?: string
 	// timeout is how long a step may wait for ready pods and for data. The default is "5m".
 	timeout?: string
-	// checks are by name, and add to the default ones. There may be up to 20.
+	// checks are by name, and add to the default checks. There may be up to 20.
 	checks?: [string]: #CanaryCheck
 }
 

@@ -75,7 +75,7 @@ import "strings"
 	_isNamed: _
 
 	// mounts has volumes of the pod by name: the workload's mounts and volumes,
-	// "config", or those in pod.volumes.
+	// "config", or the volumes in pod.volumes.
 	mounts: [#Name]: #MountPoint
 	// probes are the health checks. Ports are given by number.
 	probes?: #Probes

@@ -205,7 +205,7 @@ _#OfferDocument: {
 	// env sets variables from the binding. A value is an entry, such as "uri", or
 	// text with entries, such as "${host}:${port}". A service has host, port and url.
 	env?: [string]: string
-	// rotate replaces the login of a class whenever its value changes.
+	// rotate replaces the credentials of a class whenever its value changes.
 	rotate?: string
 	// class names a ServiceClass. Without use, it is a shorthand for an instance that is
 	// named after the app and the dependency. The credentials appear in /bindings/NAME.

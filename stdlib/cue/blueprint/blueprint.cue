@@ -12,7 +12,7 @@ package blueprint
 
 // #Postgres is the class postgres: one PostgreSQL server with a database "app",
 // which its consumers own together.
-// It allows 100 connections for each login and about 115 in total. A consumer can turn
+// It allows 100 connections for each user and about 115 in total. A consumer can turn
 // off synchronous_commit. A volume keeps the uid that created it.
 //
 // The parameter extensions, such as ["vector", "pg_stat_statements"], lists extensions
@@ -47,7 +47,7 @@ package blueprint
 
 // #MySQL is the class mysql: one MariaDB server with a database "app", on which
 // each of its consumers has all rights.
-// It allows 100 connections for each login and 220 in total. A newer image upgrades the
+// It allows 100 connections for each user and 220 in total. A newer image upgrades the
 // data when it starts. A restore needs twice the space for a moment, and the same release
 // series.
 //

@@ -64,7 +64,7 @@ A relative --cgroup-parent is below containerd's cgroup on cgroup v1, and beside
 	f.StringVar(&o.TokenFile, "token-file", "", "read the join token from this `file`")
 	f.Func("address", "`IP` at which the server and other nodes reach this node (default: $WRIT_ADDRESS, then the source of the route to the server)", newAddressParser(&o.Address))
 	f.Func("publish-address", "`IP` at which clients reach Ingresses and published Services: one of this machine's, 0.0.0.0 for all, or its public one behind NAT (default: --address)", newAddressParser(&o.PublishAddress))
-	f.IntVar(&o.MTU, "mtu", 0, "MTU of pods (default: 50 less than that of the interface with --address)")
+	f.IntVar(&o.MTU, "mtu", 0, "MTU of pods (default: the MTU of the interface with --address, minus 50)")
 	f.StringVar(&o.ImageDir, "images", "", "image store directory (default: the store used by 'writ image')")
 	f.Uint16Var(&o.Port, "port", 0, "TCP `port` at which the servers reach this agent (default: any free one)")
 	f.DurationVar(&o.ShutdownTimeout, "shutdown-timeout", localcluster.DefaultShutdownTimeout, "time that all pods together get to stop when the machine shuts down")

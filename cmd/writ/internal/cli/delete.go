@@ -72,7 +72,7 @@ The keep annotations are:
 	a.namespaceFlag(cmd, &o.Namespace)
 	f.BoolVar(&o.Orphan, "orphan", false, "orphan the objects and delete only the release record")
 	f.BoolVar(&o.SkipHooks, "no-hooks", false, "do not run pre-delete and post-delete hooks")
-	f.BoolVar(&o.TrustHistory, "trust-history", false, "run hooks even if the writer of the release's record is not known to have had the right to")
+	f.BoolVar(&o.TrustHistory, "trust-history", false, "run the recorded hooks even if Writ cannot verify that their author had the rights to run them")
 	f.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
 	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait for deletion, and for each hook")
 	deletion.register(cmd)

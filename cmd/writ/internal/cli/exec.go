@@ -30,7 +30,7 @@ its exit code. WORKLOAD is a name or KIND/NAME. The command runs in one of three
 --new and --local need no running pod.
 
 For an instance of the project, open its class's client, such as psql, in a temporary pod. A
-COMMAND runs there in place of the client, with the same login. Name statefulset/NAME to enter
+COMMAND runs there in place of the client, with the same credentials. Name statefulset/NAME to enter
 the server's own pod.`,
 		Example: `  writ exec web
   writ exec web --new -- python manage.py createsuperuser

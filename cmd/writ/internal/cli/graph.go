@@ -30,7 +30,7 @@ func (a *app) graphCmd() *cobra.Command {
 		Use:   "graph [DIR]",
 		Short: "Show dependencies, dependents, and why one workload can reach another",
 		Long: `Show the dependency graph of the project in DIR (default: the current directory), or with
---live that of the cluster, including health and denied attempts.
+--live the graph of the cluster, including health and denied attempts.
 
 --from and --to together explain why a connection is allowed or denied. They take
 [NAMESPACE/][KIND/]NAME. --to also takes a Service, a host or an address, and :PORT.

@@ -58,18 +58,27 @@ with 'writ diff RELEASE REV1 REV2', or restore one with 'writ rollback RELEASE R
 
 // entry is one revision of a release.
 type entry struct {
-	Namespace string            `json:"namespace"`
-	Release   string            `json:"release"`
-	Revision  int64             `json:"revision"`
-	AppliedAt time.Time         `json:"appliedAt"`
-	AppliedBy string            `json:"appliedBy,omitempty"`
-	Author    string            `json:"author,omitempty"`
-	Source    string            `json:"source,omitempty"`
-	Digest    string            `json:"digest"`
-	Rollback  int64             `json:"rollback,omitempty"`
-	Inputs    map[string]string `json:"inputs,omitempty"`
-	Summary   api.PlanSummary   `json:"summary"`
-	Outcome   api.Outcome       `json:"outcome"`
+	Namespace string `json:"namespace"`
+	Release   string `json:"release"`
+	// Revision is the number in the release's history.
+	Revision  int64     `json:"revision"`
+	AppliedAt time.Time `json:"appliedAt"`
+	// AppliedBy is the user who applied the revision.
+	AppliedBy string `json:"appliedBy,omitempty"`
+	// Author is the user whom Writ's server has recorded as the writer of the revision.
+	Author string `json:"author,omitempty"`
+	// Source says where the documents came from, such as a Git commit.
+	Source string `json:"source,omitempty"`
+	// Digest identifies the documents.
+	Digest string `json:"digest"`
+	// Rollback is the number of the revision that this revision has restored.
+	Rollback int64 `json:"rollback,omitempty"`
+	// Inputs are the values of the inputs that are not secret.
+	Inputs map[string]string `json:"inputs,omitempty"`
+	// Summary counts the changes of the plan.
+	Summary api.PlanSummary `json:"summary"`
+	// Outcome says whether the revision became ready.
+	Outcome api.Outcome `json:"outcome"`
 	// Unpruned counts the removed objects that the release still has.
 	Unpruned int `json:"unpruned,omitempty"`
 }

@@ -63,7 +63,7 @@ The exit code is 1 if there are findings.`,
 		},
 	}
 	limits.register(cmd)
-	cmd.Flags().StringArrayVarP(&settings.Search, "jpath", "J", nil, "Jsonnet import path, in addition to those in writ.yaml (repeatable)")
+	cmd.Flags().StringArrayVarP(&settings.Search, "jpath", "J", nil, "Jsonnet import path, in addition to the paths in writ.yaml (repeatable)")
 	cmd.Flags().BoolVar(&list, "list", false, "list the lint rules")
 	a.outputFlag(cmd, &output, reportFormats...)
 	return cmd

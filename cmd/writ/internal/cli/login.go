@@ -121,7 +121,7 @@ func (a *app) loginListCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "list",
 		Aliases: []string{"ls"},
-		Short:   "List logins, including expired ones",
+		Short:   "List logins, including expired logins",
 		Example: "  writ login list\n  writ login list -o json",
 		Args:    cobra.NoArgs,
 		RunE: a.withClient(func(ctx context.Context, c *client.Client, _ []string) error {
@@ -177,7 +177,7 @@ func (a *app) loginRotateAdminCmd() *cobra.Command {
 		Use:   "rotate-admin",
 		Short: "Revoke and replace the administrator's kubeconfigs",
 		Long: `Revoke every server's admin.kubeconfig and remote.kubeconfig, and all copies of them. Each
-server writes new ones to its data directory within seconds, or when it returns. Logins
+server writes new kubeconfigs to its data directory within seconds, or when it returns. Logins
 stay valid.`,
 		Example: "  writ login rotate-admin",
 		Args:    cobra.NoArgs,
@@ -194,7 +194,7 @@ stay valid.`,
 				return a.ui.Encode(output, map[string]string{"status": "revoked"})
 			}
 
-			_, err = fmt.Fprintln(a.out, "the administrator's kubeconfigs are revoked; each server writes new ones to its data directory")
+			_, err = fmt.Fprintln(a.out, "the administrator's kubeconfigs are revoked; each server writes new kubeconfigs to its data directory")
 			return err
 		}),
 	}

@@ -20,13 +20,13 @@ func (a *app) logsCmd() *cobra.Command {
 		Short: "Print the logs of a project, a workload or a pod",
 		Long: `Print the current logs of existing pods. NAME names a pod or a workload. Without it, print
 the logs of all workloads of the project, including its hooks and provisioned instances, or
-outside a project those of the namespace.
+outside a project the logs of the namespace.
 
 --follow continues across restarts and rollouts. For a Job, a Service or a pod, it ends when
 the containers exit.
 
 With --since, --grep or --with-dependencies, or if there are no pods, search the logs that
-the nodes keep for 7 days: those of deleted pods and earlier runs too, merged by time. An
+the nodes keep for 7 days, including deleted pods and earlier runs, merged by time. An
 incomplete result is reported on stderr, and the exit code is 1. On Kubernetes, and with
 --follow or --previous, only existing pods are read.
 

@@ -12,7 +12,7 @@ func (a *app) offerCmd() *cobra.Command {
 		Use:   "offer",
 		Short: "Approve the consumers of an Offer",
 		Long: `An Offer with approval: manual admits only the workloads that its owner has approved.
-'writ get offers' lists those that wait. A recreated workload needs a new approval.`,
+'writ get offers' lists the waiting workloads. A recreated workload needs a new approval.`,
 		Example: "  writ offer approve ledger payments/Deployment/checkout",
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },

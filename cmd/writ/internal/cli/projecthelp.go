@@ -31,7 +31,7 @@ programs and environments. Each environment is a separate release. All fields ar
     cache:
       entry: charts/redis                  # a vendored Helm chart: directory or .tgz
       helm:
-        values: [redis.yaml, redis.cue]    # files or programs; later ones take precedence
+        values: [redis.yaml, redis.cue]    # files or programs; later files take precedence
         environments: {prod: {values: [redis-prod.yaml]}}  # these come last
         release: cache                     # default: the unit's name
         kubeVersion: "1.34.0"              # with apiVersions, fills .Capabilities
@@ -75,7 +75,7 @@ programs and environments. Each environment is a separate release. All fields ar
     clusterCIDRs: [10.0.0.0/8]             # left out of external ranges
     dns: kube-system/kube-dns
     gateway: edge/public/https             # apps get HTTPRoutes; NAMESPACE/NAME[/LISTENER]
-    services:                              # those that Writ cannot read from the cluster
+    services:                              # Services that Writ cannot read from the cluster
       bank/ledger: {selector: {app: ledger}, ports: ["80:8080"]}
     callers:                               # sources that Writ does not manage
       edge: {namespace: traefik, selector: {app: traefik}, routes: true}

@@ -66,7 +66,7 @@ With --env, RELEASE defaults to that environment's.`,
 	a.targetFlag(cmd)
 	f := cmd.Flags()
 	f.StringVar(&out, "out", "", "save the plan to this file without applying it")
-	f.BoolVar(&o.TrustHistory, "trust-history", false, "allow changes that the revision's writer is not known to have had the right to make")
+	f.BoolVar(&o.TrustHistory, "trust-history", false, "restore the revision even if Writ cannot verify that its author had the rights for these changes")
 	registerCommitFlags(cmd, &o)
 	registerInterruptionFlag(cmd, &o)
 	return cmd

@@ -12,9 +12,9 @@ func (a *app) rotateCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "rotate DEPENDENCY", Short: "Replace the password of a dependency",
 		Long: `Give the provider a new user and password, and 15 seconds later the consumer's pods. The
-old ones stay valid for the overlap of the ServiceClass, by default an hour. An application
+old credentials stay valid for the overlap of the ServiceClass, by default an hour. An application
 that reads the binding's files must read them again within that time. One that gets
-variables is restarted, and the old login lasts until its old pods are gone.
+variables is restarted, and the old credentials last until its old pods are gone.
 
 On Kubernetes, change the dependency's field rotate, and apply.
 
@@ -33,7 +33,7 @@ ends in /now, a consumer with a canary needs --skip-canaries.`,
 			}
 
 			if now {
-				a.ui.Step("note", "the old login ends within 10 seconds, and new connections may fail until the pods have the new login")
+				a.ui.Step("note", "the old credentials are revoked within 10 seconds, and new connections may fail until the pods have the new credentials")
 				if warning := rotation.DescribeStrandedPods(cmd.Context(), c, namespace, args[0]); warning != "" {
 					a.ui.Step("warning", "%s", warning)
 				}
@@ -42,11 +42,11 @@ ends in /now, a consumer with a canary needs --skip-canaries.`,
 			if output != "" {
 				return a.ui.Encode(output, b)
 			}
-			a.ui.Step("rotated", "%s/%s to generation %d; older ones still valid: %d", namespace, b.Name, b.Spec.Active, len(b.Spec.Credentials)-1)
+			a.ui.Step("rotated", "%s/%s to generation %d; older generations still valid: %d", namespace, b.Name, b.Spec.Active, len(b.Spec.Credentials)-1)
 			return nil
 		},
 	}
-	cmd.Flags().BoolVar(&now, "now", false, "end the old passwords at once, after a leak; logins fail for about 10 seconds, or with variables until the pods have restarted")
+	cmd.Flags().BoolVar(&now, "now", false, "end the old passwords at once, after a leak; new connections fail for about 10 seconds, or with variables until the pods have restarted")
 	a.namespaceFlag(cmd, &namespace)
 	a.outputFlag(cmd, &output)
 	return cmd

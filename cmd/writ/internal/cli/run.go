@@ -15,7 +15,7 @@ func (a *app) runCmd() *cobra.Command {
 every step succeeds. With -o, the run is printed when it ends, and logs go to stderr.
 
 Ctrl-C does not stop the run. On Kubernetes, unless sync applies the workflow, this
-command starts the steps, so the remaining ones wait until it is run again.
+command starts the steps, so the remaining steps wait until it is run again.
 
 A retry keeps the run's parameters, uses the steps that are applied now, and restarts the
 timeout. A successful step runs again if a step before it does.`,

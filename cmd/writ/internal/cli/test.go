@@ -62,7 +62,7 @@ func (a *app) testCmd() *cobra.Command {
 	flags := cmd.Flags()
 	flags.StringVar(&f.run, "run", "", `run only tests whose "FILE: NAME" matches this regular expression`)
 	flags.IntVarP(&f.Parallel, "parallel", "p", 0, "number of parallel evaluations (default: the number of CPUs)")
-	flags.BoolVar(&f.Update, "update", false, "update snapshots and remove obsolete ones")
+	flags.BoolVar(&f.Update, "update", false, "update snapshots and remove obsolete snapshots")
 	flags.BoolVarP(&f.watch, "watch", "w", false, "rerun the tests when files change")
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "also list passing tests")
 	flags.BoolVar(&f.empty, "allow-empty", false, "succeed if no tests are found")

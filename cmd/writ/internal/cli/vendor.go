@@ -45,7 +45,7 @@ Writ itself always evaluates its built-in library, and warns if the copy differs
 		},
 	}
 	cmd.Flags().BoolVar(&o.DryRun, "check", false, "write nothing, and fail if a file is stale or missing")
-	cmd.Flags().StringSliceVarP(&languages, "language", "l", nil, "cue or jsonnet (default: those of the project's files)")
+	cmd.Flags().StringSliceVarP(&languages, "language", "l", nil, "cue or jsonnet (default: the languages of the project's files)")
 	a.outputFlag(cmd, &output)
 	return cmd
 }

@@ -171,7 +171,7 @@ func (p *progress) formatLine(k object.Key) string {
 	}
 	text := s.Message
 	if s.State != converge.Done && !slices.Contains(spelledOutReasons, s.Reason) && !strings.Contains(text, s.Reason) {
-		text = strings.TrimSpace(s.Reason + " " + text)
+		text = strings.Trim(s.Reason+": "+text, ": ")
 	}
 	if p.Live && len(text) > 100 { // a wrapped line cannot be redrawn
 		text = text[:97] + "..."

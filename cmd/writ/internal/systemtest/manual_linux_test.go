@@ -97,7 +97,7 @@ func TestTutorialHasNoUntestedOutput(t *testing.T) {
 // tutorials are the pages that need Kubernetes, with the name that each gives its context.
 var tutorials = map[string]string{"tutorial": "my-cluster", "tutorial-macos-windows": "kind-kind"}
 
-// routesGuide continues the tutorial before its clean-up.
+// routesGuide continues the tutorial before its clean-up. The README's example follows it.
 const routesGuide = "kubernetes-routes"
 
 var tutorialImages = []standIn{{"python.tar", "library/python:3.13-slim", v1.Config{Env: []string{standInPath}}}}
@@ -123,7 +123,7 @@ func testManual(t *testing.T, kubeconfig string) {
 				if !hasEnd {
 					t.Fatalf("the tutorial has no heading %q", cleanUp)
 				}
-				text = steps + readPage(t, routesGuide) + end
+				text = steps + readPage(t, routesGuide) + readPage(t, "../README") + end
 			}
 			r.followText(text)
 		})

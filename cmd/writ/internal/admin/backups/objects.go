@@ -136,7 +136,7 @@ func (r *restorer) forecastClaims(ctx context.Context, plan *restoreplan.Plan, v
 			plan.Objects = slices.Delete(plan.Objects, i, i+1)
 			plan.Excluded = append(plan.Excluded, restoreplan.Exclusion{Key: key, Reason: terminal.Sanitize(f.Reason)})
 		case f.Outcome == Kept:
-			plan.Objects[i].Why = "its data continues the backup's; --replace goes back to the backup"
+			plan.Objects[i].Why = "it is the volume that was backed up, and may hold newer data; --replace goes back to the backup"
 		default:
 			plan.Objects[i].Why = "it keeps its other data, as --prefer node asks"
 		}

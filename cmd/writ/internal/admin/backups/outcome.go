@@ -117,7 +117,7 @@ func (r *restorer) decideOutcome(saved server.BackupVolume, live liveClaim, mayC
 	case live.claim == nil && v == nil && !mayCreate:
 		return o.leaveOut("it is not in this cluster; to create it again, %s", r.suggestCommand(saved))
 	case hasData && !r.o.Replace:
-		return o.leaveOut("it has other data, as after it was created again; to restore the backup's data and keep the present data as a new claim, %s", r.suggestCommand(saved, "--replace"))
+		return o.leaveOut("its data is unrelated to the backup, for example because it was deleted and created again; to restore the backup's data and keep the present data as a new claim, %s", r.suggestCommand(saved, "--replace"))
 	case hasLostOtherData && !r.o.Replace:
 		return o.leaveOut("it has another volume, whose data is missing; use a newer backup, or %s", r.suggestCommand(saved, "--replace"))
 	}

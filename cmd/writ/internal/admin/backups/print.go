@@ -95,7 +95,7 @@ func formatOutcome(o VolumeOutcome) string {
 		if o.Claim == "" {
 			return fmt.Sprintf("kept %s: node %s has its data\n", o.description, o.Node)
 		}
-		return fmt.Sprintf("kept %s: node %s has its data, which continues the backup's; to go back, use --claim %s --replace\n", o.description, o.Node, o.Claim)
+		return fmt.Sprintf("kept %s: node %s has the volume that was backed up, which may hold newer data; to go back to the backup, use --claim %s --replace\n", o.description, o.Node, o.Claim)
 	case KeptByChoice:
 		return fmt.Sprintf("kept %s: node %s has other data than the backup, as --prefer node allows\n", o.description, o.Node)
 	}

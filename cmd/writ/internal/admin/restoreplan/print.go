@@ -28,7 +28,7 @@ func (p *Plan) Print(w io.Writer, color bool) error {
 		fmt.Fprintf(&text, "  left out %s: %s\n", e.Key, e.Reason)
 	}
 	if p.Derived > 0 {
-		fmt.Fprintf(&text, "  the cluster creates or does without %d more, such as pods and Events\n", p.Derived)
+		fmt.Fprintf(&text, "  skipped %d generated objects, such as pods and Events\n", p.Derived)
 	}
 
 	_, err := io.WriteString(w, text.String())

@@ -16,7 +16,7 @@ import (
 // DescribeStrandedPods returns a warning if a Dependency's consumer has pods that keep the
 // old login in their variables, because nothing restarts them. Otherwise it returns "".
 func DescribeStrandedPods(ctx context.Context, c api.Client, namespace, name string) string {
-	const unknown = "it is unknown whether all pods get the new login: "
+	const unknown = "it is unknown whether all pods get the new credentials: "
 
 	d, err := controller.Get[api.Dependency](ctx, c, api.DependencyKind.Key(namespace, name))
 	if err != nil {

@@ -145,7 +145,7 @@ func (s *session) awaitLogin(ctx context.Context) error {
 		patience = newLoginPatience // the server may still be starting
 	}
 	if s.guest.HasNewLogin() {
-		s.ui.Step("waiting", "for the server to accept a temporary login")
+		s.ui.Step("waiting", "for the server to accept temporary credentials")
 	}
 
 	var failure error

@@ -51,7 +51,7 @@ func removeGuest(ctx context.Context, ui *terminal.Printer, c *deploy.Cluster, m
 		}
 		switch {
 		case len(s.unlisted) > 0:
-			hint := "remove the copy again when those can be listed"
+			hint := "remove the copy again when these objects can be listed"
 			return newError(hint, "the %s is stopped, but may have more objects: cannot list %s", m.Identity, abbreviate(s.unlisted))
 		case len(remaining) == 0:
 			return deleteMark(ctx, c.Direct, m)

@@ -193,10 +193,10 @@ func deleteRemains(ctx context.Context, c *deploy.Cluster, m *Mark) error {
 
 	deletion := "'kubectl delete namespace " + m.Namespace + "' deletes all that is in it"
 	if len(found.foreign) > 0 {
-		hint := "delete or move those, and remove the copy again; or " + deletion
+		hint := "delete or move these objects, and remove the copy again; or " + deletion
 		return newError(hint, "the %s is stopped, but namespace %s stays, because it has objects that the copy did not create: %s", m.Identity, m.Namespace, abbreviate(found.foreign))
 	}
-	hint := "remove the copy again when those can be listed; or " + deletion
+	hint := "remove the copy again when these objects can be listed; or " + deletion
 	return newError(hint, "the %s is stopped, but namespace %s stays, because it may have other objects: cannot list %s", m.Identity, m.Namespace, abbreviate(found.unlisted))
 }
 
@@ -306,7 +306,7 @@ func awaitVolumes(ctx context.Context, ui *terminal.Printer, c api.Client, m *Ma
 	case err == nil || ctx.Err() != nil:
 		return ctx.Err()
 	case apierrors.IsForbidden(err):
-		ui.Step("note", "you may not list PersistentVolumes, so it is unknown whether the cluster has deleted those of the copy")
+		ui.Step("note", "you may not list PersistentVolumes, so it is unknown whether the cluster has deleted the copy's volumes")
 		return nil
 	case len(pending) > 0:
 		return newError("see 'kubectl describe persistentvolume "+pending[0]+"'", "the %s is gone, but after %s its volumes are not: %s", m.Identity, timeout, abbreviate(pending))

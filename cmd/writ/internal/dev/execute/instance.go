@@ -11,6 +11,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy/transfer"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
+	"github.com/writ-dev/writ/render/project"
 )
 
 // isOfInstance reports whether a Blueprint has made a workload, on either target.
@@ -24,7 +25,10 @@ func isOfInstance(workload object.Object) bool {
 func (s *session) tryInstance(ctx context.Context, server object.Object) (isDone bool, _ error) {
 	site, err := s.loadSite(ctx)
 	if err != nil && server.IsZero() {
-		return false, nil // the name is probably a typo, and the caller lists the workloads
+		if _, isInProject := project.FindEnclosing("."); isInProject {
+			s.ui.Step("warning", "it is unknown whether %s is an instance, because the project cannot be loaded: %v", s.Target, err)
+		}
+		return false, nil // the caller lists the workloads
 	}
 	if err != nil {
 		return true, fmt.Errorf("the client of instance %s needs the project; to enter the server's own pod, name %s: %w", s.Target, inspect.FormatWorkload(server.Key()), err)

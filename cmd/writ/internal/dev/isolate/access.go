@@ -234,7 +234,7 @@ func (x *deriver) releaseExclusive(it *item) {
 	}
 
 	if len(removed) > 0 {
-		x.notef("%s does without %s, which only the environment can have", it, strings.Join(slices.Compact(removed), ", "))
+		x.notef("%s omits %s, which only the environment can have", it, strings.Join(slices.Compact(removed), ", "))
 	}
 }
 

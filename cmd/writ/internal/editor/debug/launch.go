@@ -104,7 +104,7 @@ func (l *launch) selectTarget() (err error) {
 		})
 	}
 	if len(targets) == 0 {
-		return fmt.Errorf("%s is no unit of the project in %s: set program to that directory, and select a unit that uses the file", l.Program, l.project.Dir)
+		return fmt.Errorf("%s is not a unit of the project in %s: set program to that directory, and select a unit that uses the file", l.Program, l.project.Dir)
 	}
 	if len(targets) > 1 {
 		return fmt.Errorf("there are several programs, such as %s and %s: set environment or unit", targets[0], targets[1])

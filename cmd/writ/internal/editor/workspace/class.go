@@ -41,10 +41,10 @@ var standardParameters = map[string]string{
 var commonEntries = map[string]string{
 	"host":     "The host name of the service.",
 	"port":     "The port number of the service.",
-	"uri":      "The address as a URI, with the login if there is one.",
+	"uri":      "The address as a URI, with the credentials if there are any.",
 	"url":      "The address as a URL.",
-	"username": "The user name of the login.",
-	"password": "The password of the login.",
+	"username": "The user name.",
+	"password": "The password.",
 	"type":     "The type of the binding, such as postgresql.",
 	"provider": "The provider of the binding.",
 }

@@ -61,7 +61,7 @@ func (m *Model) explain(from Node, to target) *Graph {
 			for _, e := range path {
 				chain += " → " + e.To
 			}
-			a.add(Denied, "access is not transitive: %s gives %s nothing on %s", chain, from.Name, to.Name)
+			a.add(Denied, "access is not transitive: %s does not let %s reach %s", chain, from.Name, to.Name)
 			edges = append(edges, path...)
 		}
 	}

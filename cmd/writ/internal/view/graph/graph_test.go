@@ -57,7 +57,7 @@ func TestExplain(t *testing.T) {
 		{"web", "api:90", "^denied.*not declared, only api:80"},
 		{"web", "api:80/UDP", "^denied"},
 		{"api", "web", "^denied.*declares no Dependency"},
-		{"web", "db", "^denied.*Pod/web → shop/Pod/api → shop/Pod/db gives web nothing on db"},
+		{"web", "db", "^denied.*Pod/web → shop/Pod/api → shop/Pod/db does not let web reach db"},
 		{"api", "db:80", "^allowed"},
 		{"api", "db:90", "^denied.*NetworkPolicy shop/primary"},
 		{"api", "replica:90", "^allowed"},

@@ -198,7 +198,7 @@ func (p *logPrinter) search(ctx context.Context, q api.LogQuery) error {
 	found := api.LogCollector{Query: api.LogQuery{Since: q.Since}}
 	found.Merge(result)
 	if p.hasNoPods && result.Containers > 0 {
-		found.Note(api.LogNote{Message: q.Target() + " has no current pods, so these logs are from earlier ones"})
+		found.Note(api.LogNote{Message: q.Target() + " has no current pods, so these logs are from earlier pods"})
 	}
 
 	for _, dependency := range p.dependencies {

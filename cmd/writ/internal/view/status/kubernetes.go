@@ -142,7 +142,7 @@ func (r *KubernetesReport) Print(out io.Writer) error {
 		fmt.Fprintf(w, "  %s\n", line)
 	}
 	if r.Namespace != "" {
-		fmt.Fprintf(w, "releases and workloads are those of namespace %s\n", r.Namespace)
+		fmt.Fprintf(w, "releases and workloads were checked only in namespace %s\n", r.Namespace)
 	}
 
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)

@@ -1,8 +1,8 @@
 {
   tests: {
-    'production is in its own namespace': {
+    'production has three replicas': {
       env: 'prod',
-      expect: [{ kind: 'Deployment', name: 'web', namespace: 'web' }],
+      expect: [{ kind: 'Deployment', name: 'web', fields: { '.spec.replicas': 3 } }],
     },
     'the Service selects the pods': {
       env: 'dev',

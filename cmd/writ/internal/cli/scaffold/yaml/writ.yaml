@@ -5,9 +5,16 @@ name: NAME
 edition: 2027
 environments:
   dev:
-    namespace: web-dev
   prod:
-    namespace: web
+units:
+  web:
+    entry: .
+    # Patches make the documents of one environment differ.
+    environments:
+      prod:
+        patches:
+          - target: {kind: Deployment, name: web}
+            patch: [{op: replace, path: /spec/replicas, value: 3}]
 # Deleting claims and volumes needs --delete-claims, even with --yes.
 protectData: true
 # On Kubernetes, declared dependencies become NetworkPolicies.
