@@ -74,7 +74,7 @@ func (s *drainStep) advance(ctx context.Context) (status, error) {
 
 // awaitOldPod returns the status of a step that waits for a pod. It reports the pod unless it has done so last.
 func (r *Run) awaitOldPod(pod, reported object.Key) status {
-	const message = "it is stopping, and keeps what it calls until it has ended"
+	const message = "it is stopping; the Services and access that it uses stay until it has ended"
 	pending := Progress{Key: pod, Status: converge.Status{State: converge.Moving, Reason: "OldPod", Message: message}}
 	if pod != reported {
 		r.options.Progress(pending)

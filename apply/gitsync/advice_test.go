@@ -105,7 +105,7 @@ func TestFailedHookIsExplained(t *testing.T) {
 		return o
 	})
 	w.failWork()
-	wantReady(t, w.sync("shop", func(*api.Source) {}), false, "HookFailed", "push a fix, or delete Job")
+	wantReady(t, w.sync("shop", func(*api.Source) {}), false, "HookFailed", "-n default'; then push a fix, or delete Job")
 }
 
 func TestRetriesYieldToNewerCommit(t *testing.T) {

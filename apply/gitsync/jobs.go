@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/writ-dev/writ/apply"
@@ -41,7 +42,9 @@ func formatRetryHint(k object.Key) string {
 	if k != api.Job.Key(k.Namespace, k.Name) && k != api.Pod.Key(k.Namespace, k.Name) {
 		return "push a fix"
 	}
-	return "push a fix, or delete " + k.String() + " to run it again"
+
+	logs := fmt.Sprintf("writ logs %s/%s -n %s", strings.ToLower(k.Kind), k.Name, k.Namespace)
+	return "read its output with '" + logs + "'; then push a fix, or delete " + k.String() + " to run it again"
 }
 
 // executeRun runs the stages. It stops after the commit if a Job has failed and expired

@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
@@ -27,9 +29,23 @@ func WarnIfSynced(ctx context.Context, sources, releases api.Client, plan *apply
 	}
 	effect := "its next sync reverts this change"
 	if plan.Rollback > 0 || s.Spec.Drift == "report" {
-		effect = "the next change in Git reverts this one"
+		effect = "reverts this change when a new commit changes the documents"
 	}
 	plan.Warnings = append(plan.Warnings, fmt.Sprintf("Source %s/%s syncs this release, and %s; to prevent that, run 'writ sync suspend %[2]s -n %[1]s'", s.Namespace, s.Name, effect))
+}
+
+// ReportRollback asks the Source of a release to sync after a manual rollback, so that its status
+// shows the rollback before the next poll. The arguments are as for WarnIfSynced.
+func ReportRollback(ctx context.Context, sources, releases api.Client, plan *apply.Plan) {
+	s := findOwner(ctx, sources, releases, plan)
+	if s == nil || s.Spec.Suspend || s.ResourceVersion == "" {
+		return
+	}
+
+	metav1.SetMetaDataAnnotation(&s.ObjectMeta, api.AnnotationSync, time.Now().UTC().Format(time.RFC3339Nano))
+	if o, err := api.Encode(api.SourceKind, s); err == nil {
+		_, _ = sources.Update(ctx, o) // without that right, the next poll updates the status
+	}
 }
 
 // findOwner returns nil if no Source is known to sync the plan's release.

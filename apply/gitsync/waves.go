@@ -35,7 +35,7 @@ func (p *pass) reportWave(e *apply.WaveError) {
 	if i := slices.IndexFunc(waiting.Pending, func(x apply.Progress) bool { return x.Status.State == converge.Failed }); i >= 0 {
 		pending += "\nfix: " + formatRetryHint(waiting.Pending[i].Key)
 	}
-	p.fail(api.SourceApplied, reason, true, fmt.Errorf("wave %d is not ready; %s\n%s", e.Wave, e.Describe(), pending))
+	p.fail(api.SourceApplied, reason, true, fmt.Errorf("the rollout runs in waves, and wave %d is not ready; %s\n%s", e.Wave, e.Describe(), pending))
 	p.failure.places = p.locateObjects(waiting.Pending)
 }
 

@@ -65,7 +65,8 @@ type entry struct {
 	AppliedAt time.Time `json:"appliedAt"`
 	// AppliedBy is the user who applied the revision.
 	AppliedBy string `json:"appliedBy,omitempty"`
-	// Author is the user whom Writ's server has recorded as the writer of the revision.
+	// Author is the user whose rights limit a rollback to the revision. It is absent for
+	// administrators, and on Kubernetes.
 	Author string `json:"author,omitempty"`
 	// Source says where the documents came from, such as a Git commit.
 	Source string `json:"source,omitempty"`
@@ -75,7 +76,8 @@ type entry struct {
 	Rollback int64 `json:"rollback,omitempty"`
 	// Inputs are the values of the inputs that are not secret.
 	Inputs map[string]string `json:"inputs,omitempty"`
-	// Summary counts the changes of the plan.
+	// Summary counts the changes of the last plan. If the apply was resumed, as sync does after
+	// each wave, the counts omit what was already written.
 	Summary api.PlanSummary `json:"summary"`
 	// Outcome says whether the revision became ready.
 	Outcome api.Outcome `json:"outcome"`

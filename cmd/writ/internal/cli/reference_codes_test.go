@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/health"
 )
 
@@ -41,6 +42,8 @@ func TestSourceReasonReferenceIsCurrent(t *testing.T) {
 ` + "```sh\nwrit sync status shop -o json | jq -r '.status.conditions[] | select(.type == \"Ready\") | .reason'\n```" + `
 
 A [Source](gitops.md) reports its state in conditions. When a stage fails, the condition of that stage and the condition ` + "`Ready`" + ` have the same reason. The message has the details, and may change between versions.
+
+The conditions describe the last sync that has reported its result. After ` + "`writ sync now --no-wait`" + `, they are current once ` + "`status.syncHandled`" + ` equals the annotation ` + "`" + api.AnnotationSync + "`" + `.
 
 ## Conditions
 `)

@@ -19,9 +19,9 @@ func (a *app) rollbackCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rollback [RELEASE [REVISION]]",
 		Short: "Roll back a release to an earlier revision",
-		Long: `Plan a rollback to REVISION (default: the newest one before the last apply that has
-not failed), ask for confirmation, and apply it
-as 'writ apply' does. The rollback creates a new revision. History contains no Secret
+		Long: `Plan a rollback to REVISION, ask for confirmation, and apply it as 'writ apply' does.
+The default is the revision before the last apply, or the newest earlier revision if that
+revision has failed. The rollback creates a new revision. History contains no Secret
 values, so they are left unchanged. Deleted Secrets are skipped and listed in the plan.
 With --env, RELEASE defaults to that environment's.`,
 		Example: `  writ rollback shop

@@ -12,6 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/gitsync"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/lang/diag"
 )
@@ -31,6 +32,8 @@ type committed struct {
 
 // Apply prints the plan, asks for confirmation, and runs its stages.
 func (c *Change) Apply(ctx context.Context, o Options) error {
+	defer c.reportRollback(ctx)
+
 	if o.RollbackOnFailure {
 		out, err := c.applyOrRollBack(ctx, o)
 		if out.setError(err); o.Output != "" {
@@ -59,6 +62,13 @@ func (c *Change) Apply(ctx context.Context, o Options) error {
 		result.Error = err.Error()
 	}
 	return cmp.Or(err, c.ui.Encode(o.Output, result))
+}
+
+// reportRollback tells the release's Source, if there is one, of a rollback that has begun.
+func (c *Change) reportRollback(ctx context.Context) {
+	if c.Plan.Rollback > 0 && c.run != nil {
+		gitsync.ReportRollback(ctx, c.Direct, c, c.Plan)
+	}
 }
 
 // applyOrRollBack is Apply with a result for each way in which it can end.

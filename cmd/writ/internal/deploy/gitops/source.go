@@ -190,6 +190,11 @@ func DescribeFailures(sources ...*api.Source) error {
 	return failures.Err()
 }
 
+// isSyncPending reports whether the status is from before the last request or change of the spec.
+func isSyncPending(s *api.Source) bool {
+	return s.Status.SyncHandled != s.Annotations[api.AnnotationSync] || s.Status.ObservedGeneration != s.Generation
+}
+
 // suspendTimeout bounds the wait for a running sync to end after a suspension.
 const suspendTimeout = 5 * time.Second
 
@@ -214,7 +219,7 @@ func WaitForSync(ctx context.Context, ui *terminal.Printer, c *client.Client, re
 			failure = err
 			continue
 		// A later request, such as a webhook, includes this one.
-		case s.Status.SyncHandled != s.Annotations[api.AnnotationSync] || s.Status.ObservedGeneration != s.Generation:
+		case isSyncPending(s):
 			continue
 		}
 		if last = s; !isProgressing(s) {
@@ -227,6 +232,7 @@ func WaitForSync(ctx context.Context, ui *terminal.Printer, c *client.Client, re
 	}
 	switch {
 	case ctx.Err() != nil:
+		ui.Step("note", "the sync continues in the cluster; see 'writ sync status %s%s'", name, FormatNamespaceFlag(namespace))
 		return nil, ctx.Err()
 	case last != nil:
 		return last, nil
@@ -336,7 +342,7 @@ func PrintStatus(ctx context.Context, ui *terminal.Printer, c *client.Client, s 
 		line("canary", "%s", terminal.Sanitize(text))
 	}
 	if p := s.Status.Pending; p != nil {
-		line("waits", "%s", strings.Join(p.Reasons, "\n"))
+		line("waits", "for approval of a plan that:\n%s", strings.Join(p.Reasons, "\n"))
 		if len(p.Changes) > 0 {
 			line("plan", "%s", strings.Join(p.Changes, "\n"))
 		}
@@ -363,6 +369,8 @@ func PrintStatus(ctx context.Context, ui *terminal.Printer, c *client.Client, s 
 	case s.Spec.Suspend, c != nil && c.Reason == gitsync.ApprovalNeeded: // printed above
 	case c == nil:
 		line("ready", "%s", "not yet known; no controller has synced it")
+	case c.Status == metav1.ConditionTrue && isSyncPending(s):
+		line("ready", "not yet known; the requested sync has not reported its result")
 	case c.Status == metav1.ConditionTrue:
 		line("ready", "yes")
 	default:
