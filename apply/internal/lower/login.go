@@ -71,7 +71,7 @@ func ReadLogin(o object.Object) (login Login) {
 	return login
 }
 
-// IsLogins reports whether o is the Secret with the credentialss that a provider accepts.
+// IsLogins reports whether o is the Secret with the credentials that a provider accepts.
 func IsLogins(o object.Object) bool {
 	return !o.IsZero() && api.Secret.Is(o) && strings.HasPrefix(o.Name(), loginsPrefix)
 }
