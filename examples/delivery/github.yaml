@@ -17,7 +17,7 @@ env:
   STAGING: staging
   PRODUCTION: prod
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: 1c19c74c0648bbe18c140b58b3a2413af6564435
+  WRIT_VERSION: 4968f65edcb8895c51a150b82477ad75442d6938
 defaults:
   run: {shell: bash}
 jobs:
