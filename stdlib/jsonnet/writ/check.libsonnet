@@ -35,7 +35,7 @@ local isExternal(s) =
   local sides = std.split(if std.endsWith(s, '/UDP') then s[:std.length(s) - 4] else s, ':');
   local address = std.split(sides[0], '/');
   local labels = std.splitLimit(address[0], '.', 1);
-  local hasPorts = sides[1] == '*' || std.all([isNumber(p) && std.length(p) <= 5 for p in std.split(sides[1], ',')]);
+  local hasPorts = sides[1] == '*' || [p for p in std.split(sides[1], ',') if !isNumber(p) || std.length(p) > 5] == [];
   local hasAddress =
     (std.length(address) == 1 || std.length(address) == 2 && isNumber(address[1]))
     && std.length(labels) == 2 && labels[0] != '' && only(labels[0], lower + digits + '-*') && only(labels[1], lower + digits + '-.');
