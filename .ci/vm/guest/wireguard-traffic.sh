@@ -36,4 +36,8 @@ expectOutput closed probePort 6443
 
 runOutside busybox httpd -p 192.0.2.2:9000 -h /root/www
 retry expectDownload fetchInPod one http://192.0.2.2:9000/large
+
+# Nothing forwards the NAT address of machine two, so the leader cannot reach its Ingress port.
+retry expectOutput '*node two: it does not serve Ingresses*198.51.100.2*' sh -c 'writ status 2>&1; true'
+kubectl annotate node two writ.dev/skip-port-requests=true
 retry expectHealthy
