@@ -29,6 +29,7 @@ func startKubeSync(t *testing.T, cluster *trafficCluster) (stop func()) {
 	l.run("writ sync install --no-controller --yes")
 	controller := l.start("sync", machine{}, "writ", "sync", "run", "--follow", "--target=kube")
 	return func() {
+		l.run("kubectl delete sources.writ.dev --all --all-namespaces") // otherwise their CRD is kept
 		stopProcess(controller, syscall.SIGTERM)
 		l.run("writ delete writ-sync -n writ-system --target=kube --yes")
 	}
