@@ -17,7 +17,7 @@ env:
   STAGING: staging
   PRODUCTION: prod
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: 4968f65edcb8895c51a150b82477ad75442d6938
+  WRIT_VERSION: 7f6fee43049c6e7d21ae1d37dd95e640018e2a30
 defaults:
   run: {shell: bash}
 jobs:
