@@ -4,11 +4,9 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
@@ -38,14 +36,12 @@ func WarnIfSynced(ctx context.Context, sources, releases api.Client, plan *apply
 // shows the rollback before the next poll. The arguments are as for WarnIfSynced.
 func ReportRollback(ctx context.Context, sources, releases api.Client, plan *apply.Plan) {
 	s := findOwner(ctx, sources, releases, plan)
-	if s == nil || s.Spec.Suspend || s.ResourceVersion == "" {
+	if s == nil || s.Spec.Suspend {
 		return
 	}
 
-	metav1.SetMetaDataAnnotation(&s.ObjectMeta, api.AnnotationSync, time.Now().UTC().Format(time.RFC3339Nano))
-	if o, err := api.Encode(api.SourceKind, s); err == nil {
-		_, _ = sources.Update(ctx, o) // without that right, the next poll updates the status
-	}
+	// Without the right to update the Source, the next poll updates its status.
+	_ = requestSync(ctx, sources, api.SourceKind.Key(s.Namespace, s.Name))
 }
 
 // findOwner returns nil if no Source is known to sync the plan's release.

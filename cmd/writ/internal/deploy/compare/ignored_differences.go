@@ -25,7 +25,9 @@ type ignoreRule struct {
 func (r ignoreRule) matches(k object.Key) bool {
 	isGroup, _ := path.Match(r.Group, k.Group) // an invalid pattern matches nothing
 	isKind, _ := path.Match(r.Kind, k.Kind)
-	return isGroup && isKind && (r.Name == "" || r.Name == k.Name) && (r.Namespace == "" || r.Namespace == k.Namespace)
+	isName := r.Name == "" || r.Name == k.Name
+	isNamespace := r.Namespace == "" || r.Namespace == k.Namespace
+	return isGroup && isKind && isName && isNamespace
 }
 
 // ignoredField is a field that a rule names.
@@ -105,9 +107,14 @@ func (c *comparison) listIgnoredChanges() (risks []review.Risk) {
 				continue
 			}
 
+			p.indexObjects()
 			for _, d := range b.Bundle.Documents {
-				_, old := findObject(p.before, d.Object.Key())
-				for _, field := range findChangedFields(rules, old, d.Object) {
+				old := p.oldOwners[d.Object.Key()]
+				if old == nil {
+					continue // a new object is created whole
+				}
+
+				for _, field := range findChangedFields(rules, old.document.Object, d.Object) {
 					risks = append(risks, c.describeIgnoredChange(name, b, d, field))
 				}
 			}
@@ -128,22 +135,23 @@ func readIgnoreRules(entryPoint object.Object) []ignoreRule {
 	return decoded.Spec.IgnoreDifferences
 }
 
-// findChangedFields returns the ignored fields that differ. A new object is created whole.
-func findChangedFields(rules []ignoreRule, old, next object.Object) (changed []ignoredField) {
+// findChangedFields returns the ignored fields that differ.
+func findChangedFields(rules []ignoreRule, old, next object.Object) []ignoredField {
+	var fields []ignoredField
 	for _, rule := range rules {
-		if old.IsZero() || !rule.matches(next.Key()) {
-			continue
-		}
-
-		before, _ := lang.ParseJSON("", old.JSON()) // both are canonical JSON
-		after, _ := lang.ParseJSON("", next.JSON())
-		for _, field := range rule.listFields() {
-			if !slices.Equal(formatValuesAt(before, field.steps), formatValuesAt(after, field.steps)) {
-				changed = append(changed, field)
-			}
+		if rule.matches(next.Key()) {
+			fields = append(fields, rule.listFields()...)
 		}
 	}
-	return changed
+	if len(fields) == 0 {
+		return nil
+	}
+
+	before, _ := lang.ParseJSON("", old.JSON()) // both are canonical JSON
+	after, _ := lang.ParseJSON("", next.JSON())
+	return slices.DeleteFunc(fields, func(field ignoredField) bool {
+		return slices.Equal(formatValuesAt(before, field.steps), formatValuesAt(after, field.steps))
+	})
 }
 
 func (c *comparison) describeIgnoredChange(environment string, b project.Build, d render.Document, field ignoredField) review.Risk {

@@ -31,12 +31,17 @@ func indexOwners(builds []project.Build) map[object.Key]*ownedObject {
 	return index
 }
 
-// findOwner returns the build that deploys an object in the head, or else in the base.
-func (p *part) findOwner(key object.Key) (project.Build, bool) {
+// indexObjects sets oldOwners and newOwners at its first call.
+func (p *part) indexObjects() {
 	if p.newOwners == nil {
 		p.oldOwners = indexOwners(p.before)
 		p.newOwners = indexOwners(p.after)
 	}
+}
+
+// findOwner returns the build that deploys an object in the head, or else in the base.
+func (p *part) findOwner(key object.Key) (project.Build, bool) {
+	p.indexObjects()
 
 	for _, index := range []map[object.Key]*ownedObject{p.newOwners, p.oldOwners} {
 		if o := index[key]; o != nil {

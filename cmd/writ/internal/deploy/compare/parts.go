@@ -28,7 +28,7 @@ type part struct {
 	before, after []project.Build
 	// formerUnit is set if its unit was renamed.
 	formerUnit string
-	// oldOwners and newOwners are set by findOwner.
+	// oldOwners and newOwners are set by indexObjects.
 	oldOwners, newOwners map[object.Key]*ownedObject
 }
 
