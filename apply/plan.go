@@ -103,7 +103,7 @@ type Plan struct {
 	DeleteHooks []object.Key `json:"deleteHooks,omitempty"`
 	// StoppedHooks lists the running hooks of earlier applies, which are deleted first.
 	StoppedHooks []RunningHook `json:"stoppedHooks,omitempty"`
-	// ReusedClaims lists the claims of earlier instances that new ones take over, with their data.
+	// ReusedClaims lists the claims of earlier instances that new instances take over, with their data.
 	ReusedClaims []object.Key `json:"reusedClaims,omitempty"`
 	// Interruptions lists what will be unavailable during the apply. No other request fails
 	// because of the order of its changes.
@@ -129,8 +129,8 @@ type Plan struct {
 	NewLogins []NewLogins `json:"newLogins,omitempty"`
 	// Closures lists the objects that are created and removed with instances.
 	Closures []Closure `json:"closures,omitempty"`
-	// Provisioned lists the workloads of provisioned instances that must become ready:
-	// those of the release's Dependencies, and those that a changed class updates.
+	// Provisioned lists the workloads of provisioned instances that must become ready. These
+	// instances serve the release's Dependencies, or a changed class updates them.
 	Provisioned []object.Key `json:"provisioned,omitempty"`
 	// MissingApprovals lists the manual approvals that a rollback cannot restore. The
 	// release is not ready without them.

@@ -28,7 +28,7 @@ type Login struct {
 	Pos    diag.Position `json:"pos,omitzero"`
 	// Keys lists the keys that it must have.
 	Keys []string `json:"keys"`
-	// URLKeys lists those whose values must need no escaping in a URL.
+	// URLKeys lists the keys whose values must need no escaping in a URL.
 	URLKeys []string `json:"urlKeys,omitempty"`
 	// Resources lists the operator's custom resources that must be ready too.
 	Resources []object.Key `json:"resources,omitempty"`

@@ -55,8 +55,8 @@ type Stage struct {
 	// Objects lists, in [PhasePrepare], the entries of [Plan.Objects] that the
 	// pre-apply hooks and the logins need. Later stages commit the others.
 	Objects []object.Key `json:"objects,omitempty"`
-	// Members lists the objects of wave number Weight. In [PhaseApply], it lists those
-	// of the remaining waves, and is empty if that stage only deletes.
+	// Members lists the objects of wave number Weight. In [PhaseApply], it lists the
+	// objects of the remaining waves, and is empty if that stage only deletes.
 	Members []object.Key `json:"members,omitempty"`
 	// Awaited lists what must be ready before the stage after this wave. If it is empty, that
 	// is all Members.

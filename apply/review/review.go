@@ -105,7 +105,7 @@ type Review struct {
 	Closures []Closure `json:"closures,omitempty"`
 	// Hooks lists the hooks that run when the changes are applied.
 	Hooks []Hook `json:"hooks,omitempty"`
-	// Groups lists the distinct differences, those that affect the most objects first.
+	// Groups lists the distinct differences. The groups with the most objects come first.
 	Groups []Group `json:"groups,omitempty"`
 	// Varying lists the fields that a changed chart renders differently each time.
 	Varying []Field `json:"varying,omitempty"`

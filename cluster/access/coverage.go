@@ -14,8 +14,9 @@ import (
 // Coverage says where and for which time the Observations of a namespace are evidence.
 type Coverage struct {
 	Namespace string `json:"namespace"`
-	// Nodes are those whose observer reports. Since is when the last of them began.
-	Nodes []string  `json:"nodes,omitempty"`
+	// Nodes lists the nodes whose observer reports.
+	Nodes []string `json:"nodes,omitempty"`
+	// Since is when the last of the reporting observers began.
 	Since time.Time `json:"since,omitzero"`
 	// LastStopped is when the last of the observers that have not started again shut down.
 	LastStopped time.Time `json:"lastStopped,omitzero"`

@@ -53,8 +53,9 @@ type Findings struct {
 	Healthy   bool        `json:"healthy"`
 	Problems  []Problem   `json:"problems"`
 	Unchecked []Unchecked `json:"unchecked"`
-	// OmittedProblems and OmittedUnchecked count those beyond the limit of their area.
-	OmittedProblems  int `json:"omittedProblems"`
+	// OmittedProblems counts the problems beyond the limit of their area.
+	OmittedProblems int `json:"omittedProblems"`
+	// OmittedUnchecked counts the entries of Unchecked beyond the limit of their area.
 	OmittedUnchecked int `json:"omittedUnchecked"`
 }
 

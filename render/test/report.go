@@ -49,11 +49,12 @@ type Report struct {
 	Seconds float64 `json:"seconds"`
 	// Evaluations is how often a program or test file was evaluated.
 	Evaluations int `json:"evaluations"`
-	// Updated are the snapshots that were written. Obsolete are those that no
-	// test has, Removed those of them that Options.Update removed.
-	Updated  []string `json:"updatedSnapshots,omitempty"`
+	// Updated lists the snapshots that were written.
+	Updated []string `json:"updatedSnapshots,omitempty"`
+	// Obsolete lists the snapshots that no test uses.
 	Obsolete []string `json:"obsoleteSnapshots,omitempty"`
-	Removed  []string `json:"removedSnapshots,omitempty"`
+	// Removed lists the obsolete snapshots that an update removed.
+	Removed []string `json:"removedSnapshots,omitempty"`
 	// Unchecked names the documents of kinds that are not known: what they
 	// hold was not checked.
 	Unchecked []string  `json:"unchecked,omitempty"`

@@ -59,12 +59,13 @@ type Question struct {
 
 // Answer is how a field got its value.
 type Answer struct {
-	// Document is the key of the document, and Path that of the field in it,
-	// without selectors.
+	// Document is the key of the document.
 	Document string `json:"document,omitempty"`
-	Path     string `json:"path"`
-	// Unit and Environment are those of the program, where it has any.
-	Unit        string `json:"unit,omitempty"`
+	// Path is the path of the field in the document, without selectors.
+	Path string `json:"path"`
+	// Unit is the program's unit, if it has one.
+	Unit string `json:"unit,omitempty"`
+	// Environment is the program's environment, if it has one.
 	Environment string `json:"environment,omitempty"`
 	// Value is the field's value.
 	Value json.RawMessage `json:"value"`

@@ -17,7 +17,7 @@ import (
 type Bridge struct {
 	// Removed are the terms that the new pods do not match.
 	Removed map[string]string `json:"removed"`
-	// Added are terms that all its pods match, and that keep out those of other workloads.
+	// Added are terms that all its pods match, and that keep out the pods of other workloads.
 	Added map[string]string `json:"added,omitempty"`
 }
 

@@ -114,9 +114,10 @@ newer, choose between it and the backup with --prefer.
 --namespace restores one namespace with its volumes into a running cluster, and --object
 single objects. Both show a plan and ask first, and delete nothing.
 
-A claim that has data keeps it. If that data does not continue the backup's, as after the
-claim was deleted and created again, the backup's data is left out. Whenever data is left
-out, the rest is restored and the exit code is 1, also with --dry-run.
+A claim that has data keeps it. If the backup holds other data than an earlier state of
+that claim, for example because the claim was deleted and created again, the backup's data
+is left out. Whenever data is left out, the rest is restored and the exit code is 1, also
+with --dry-run.
 
 --replace gives the selected claims the backup's data, and restarts their pods. The present
 data of each becomes a new claim, NAME-replaced-TIME. It shows a plan and asks first.

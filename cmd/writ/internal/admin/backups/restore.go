@@ -53,9 +53,10 @@ type RestoreResult struct {
 	// Unexpected is such data that is still unused, and Unchecked are nodes that may have more.
 	Unexpected []health.UnexpectedData `json:"unexpected,omitempty"`
 	Unchecked  []UncheckedNode         `json:"unchecked,omitempty"`
-	// Plan is that of a namespace or of objects. Committed says that it was carried out.
-	Plan      *restoreplan.Plan `json:"plan,omitempty"`
-	Committed bool              `json:"committed,omitempty"`
+	// Plan is set for a restore of a namespace or of single objects.
+	Plan *restoreplan.Plan `json:"plan,omitempty"`
+	// Committed says that the plan was carried out.
+	Committed bool `json:"committed,omitempty"`
 	// Logins are valid again in the restored data directory.
 	Logins []logins.Info `json:"logins,omitempty"`
 }

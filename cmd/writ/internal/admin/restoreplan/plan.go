@@ -17,11 +17,11 @@ import (
 type Plan struct {
 	// Objects are created, updated or unchanged.
 	Objects []apply.ObjectPlan `json:"objects"`
-	// Excluded are the saved objects that are not restored, and Derived counts those that the
-	// cluster creates by itself.
+	// Excluded lists the saved objects that are not restored.
 	Excluded []Exclusion `json:"excluded,omitempty"`
-	Derived  int         `json:"derived"`
-	Warnings []string    `json:"warnings,omitempty"`
+	// Derived counts the saved objects that the cluster creates by itself.
+	Derived  int      `json:"derived"`
+	Warnings []string `json:"warnings,omitempty"`
 
 	operations []api.Operation
 	// repeated has the objects that are written twice. A write makes the restore the owner of the

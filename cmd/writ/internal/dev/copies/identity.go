@@ -30,7 +30,7 @@ const (
 
 // Identity says which copy a namespace holds.
 type Identity struct {
-	// Name is as the user gave it, such as that of a branch.
+	// Name is the copy's name as the user gave it, such as a branch name.
 	Name        string `json:"name"`
 	Project     string `json:"project"`
 	Environment string `json:"environment,omitempty"`

@@ -48,11 +48,11 @@ type Mark struct {
 	// Expires is zero for a copy that never does.
 	Expires time.Time `json:"expires,omitzero"`
 	URLs    []string  `json:"urls,omitempty"`
-	// Claims has patterns for the names of the claims that the copy has ever had, since those
-	// of instances lack its label. It is nil for a copy from before this field.
+	// Claims has patterns for the names of the claims that the copy has ever had, since the
+	// claims of instances lack its label. It is nil for a copy from before this field.
 	Claims []string `json:"claims,omitzero"`
 	// Generated names the objects that a guest has ever had and that may lack its label, such as
-	// those of instances. Each name was free when it was added.
+	// the objects of instances. Each name was free when it was added.
 	Generated []object.Key `json:"generated,omitempty"`
 
 	// uid and label are the holder's, and isDeleted says that its deletion has begun.

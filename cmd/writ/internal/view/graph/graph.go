@@ -77,8 +77,8 @@ type Edge struct {
 	Alias      string `json:"alias,omitempty"`
 	Port       Port   `json:"port,omitzero"`
 	Undeclared bool   `json:"undeclared,omitempty"`
-	// NetworkPolicy is the "namespace/name" of one that opens it on Kubernetes without a
-	// Dependency. Port is then that of the pods.
+	// NetworkPolicy is the "namespace/name" of a policy that opens the edge on Kubernetes
+	// without a Dependency. Port is then the pods' port.
 	NetworkPolicy string `json:"networkPolicy,omitempty"`
 	// AdmittedBy is the "namespace/name" of the generated policy that admits From as a
 	// caller that the provider declares.

@@ -18,9 +18,10 @@ import (
 // ObservedAccess is a declared port on Kubernetes. Only its connections are counted.
 type ObservedAccess struct {
 	api.AccessCount
-	// Verdict is that of all live policies. Reason explains it unless it is "allowed".
+	// Verdict is the result of all live policies together.
 	Verdict access.Verdict `json:"verdict"`
-	Reason  string         `json:"reason,omitempty"`
+	// Reason explains any verdict other than "allowed".
+	Reason string `json:"reason,omitempty"`
 	// State is as in DependencyUsage. Connections is a lower bound.
 	State    string          `json:"state"`
 	Coverage access.Coverage `json:"coverage"`
