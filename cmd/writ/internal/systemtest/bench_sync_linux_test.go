@@ -42,7 +42,7 @@ func BenchmarkKubeSync(b *testing.B) {
 	edit(sources, 0)
 	commit := f.repo.Commit(files)
 	manual := []string{"apply", filepath.Join(f.repo.Dir, fmt.Sprint("s", sources)), "--target", "kube", "--yes"}
-	f.expect(true, "applied", manual...)
+	f.expect(true, "all ready", manual...)
 	replica := f.startReplica(f.writeKubeconfig(f.client.URL(), []byte(f.client.CA())))
 	peak := watchTreeMemory(b, replica.Pid)
 	waitForAll(commit)
@@ -51,7 +51,7 @@ func BenchmarkKubeSync(b *testing.B) {
 		edit(sources, version)
 		edit(7, version)
 		commit, start := f.repo.Commit(files), time.Now()
-		f.expect(true, "applied", manual...)
+		f.expect(true, "all ready", manual...)
 		totals["apply-ms"] += time.Since(start)
 		start = time.Now()
 		f.expect(true, commit[:12], "sync", "now", "s7")
