@@ -36,6 +36,8 @@ type CanaryError struct {
 	// Partial reports whether changes were applied that no revision records.
 	Partial bool
 
+	// stopping is the pod for which the objects are kept, or zero if they may hold data.
+	stopping     object.Key
 	cause        canary.Cause
 	onKubernetes bool
 	// rollback is the command that rolls back the release.
@@ -75,7 +77,11 @@ func (e *CanaryError) buildDiagnostics() (list diag.List) {
 	}
 
 	if len(e.Kept) > 0 {
-		d.Notes = []diag.Note{{Text: "kept until the next apply, because some may hold data: " + cascadeText(e.Kept)}}
+		reason := "some may hold data"
+		if e.stopping.Name != "" {
+			reason = e.stopping.String() + " is still stopping"
+		}
+		d.Notes = []diag.Note{{Text: fmt.Sprintf("kept until the next apply, because %s: %s", reason, cascadeText(e.Kept))}}
 	}
 	list = append(list, d)
 	if e.Partial {

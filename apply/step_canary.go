@@ -69,8 +69,11 @@ type canaryStep struct {
 	isHeld  bool
 	// isTakenOver says that the record may belong to another apply by now.
 	isTakenOver bool
-	// kept is CanaryError.Kept.
-	kept []object.Key
+	// serving are the new pods that were ready just before the holds were ended.
+	serving []object.Key
+	// kept is CanaryError.Kept. If stopping is not zero, they are kept for that pod.
+	kept     []object.Key
+	stopping object.Key
 	// evaluatedAt is when all trials were last evaluated.
 	evaluatedAt time.Time
 }
@@ -131,10 +134,10 @@ func (s *canaryStep) reportOutage(err error) {
 }
 
 func (s *canaryStep) abort(ctx context.Context) (status, error) {
-	err := retryStale(func() (err error) {
-		s.kept, err = s.abortTrials(context.WithoutCancel(ctx), s.subject)
-		return err
-	})
+	lasting := context.WithoutCancel(ctx) // an interruption ends only the wait
+	s.serving = s.listServingCanaryPods(lasting)
+
+	err := s.removeCanary(lasting, ctx, maxCanaryDrain)
 	if err != nil {
 		return status{}, fmt.Errorf("%s, but the new pods could not be removed: %w", s.subject.result.Failure, err)
 	}
@@ -152,10 +155,7 @@ func (s *canaryStep) cleanUp(ctx context.Context) {
 	}
 
 	s.subject = cmp.Or(s.subject, s.trials[0])
-	_ = retryStale(func() (err error) {
-		s.kept, err = s.abortTrials(ctx, s.subject)
-		return err
-	})
+	_ = s.removeCanary(ctx, ctx, abandonTimeout/2)
 }
 
 func (s *canaryStep) buildError(o outcome) error {
@@ -171,7 +171,7 @@ func (s *canaryStep) buildError(o outcome) error {
 	}
 	return &CanaryError{
 		Key: t.Key, Pos: t.Pos, Err: o.cause, Failure: t.result.Failure, Removed: true, Kept: s.kept, Partial: o.partial,
-		cause: t.result.Cause, onKubernetes: !s.Plan.Target.ServesWritKinds(), rollback: s.Plan.formatCommand("rollback"),
+		stopping: s.stopping, cause: t.result.Cause, onKubernetes: !s.Plan.Target.ServesWritKinds(), rollback: s.Plan.formatCommand("rollback"),
 	}
 }
 

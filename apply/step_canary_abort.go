@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/writ-dev/writ/apply/internal/canary"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/internal/record"
@@ -14,7 +16,6 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/podstate"
-	"github.com/writ-dev/writ/cluster/sleep"
 )
 
 // planRestores plans the end of the hold for the release's Deployments.
@@ -42,53 +43,73 @@ func (r *Run) planRestores(ctx context.Context) (changes []ObjectPlan, err error
 	return changes, nil
 }
 
-// abortTrials restores the held Deployments, deletes what was created for them, and records the failure, if any.
-func (r *Run) abortTrials(ctx context.Context, failed *trial) (kept []object.Key, err error) {
-	current, err := r.journal.read(ctx)
+// removeCanary ends the trials, and deletes what was created for them. Pods that serve still
+// finish their requests, so what they call goes after them. If they outlast the limit or the
+// context waiting, the objects are left to the next apply.
+func (s *canaryStep) removeCanary(ctx, waiting context.Context, limit time.Duration) error {
+	var deferred []object.Key
+	err := retryStale(func() (err error) {
+		deferred, err = s.abortTrials(ctx)
+		return err
+	})
+	if err != nil || len(deferred) == 0 {
+		return err
+	}
+
+	drain := &canaryDrainStep{Run: s.Run, pods: s.serving}
+	_, _ = drive(waiting, drain, limit) // the remaining pods are its result
+	if len(drain.pods) > 0 {
+		s.kept = deferred
+		s.stopping = drain.pods[0]
+		return nil
+	}
+
+	return retryStale(func() (err error) {
+		s.kept, err = s.deleteCanaryObjects(ctx, deferred)
+		return err
+	})
+}
+
+// abortTrials restores the held Deployments, and records the failure, if any. It deletes what was
+// created for them unless new pods serve, in which case it returns those objects in the order of their creation.
+func (s *canaryStep) abortTrials(ctx context.Context) (deferred []object.Key, err error) {
+	current, err := s.journal.read(ctx)
 	if err != nil {
 		return nil, err
 	}
-	changes, err := r.planRestores(ctx)
+	changes, err := s.planRestores(ctx)
 	if err != nil {
 		return nil, err
 	}
 	running := cmp.Or(current.Spec.Canary, &api.ReleaseCanary{PendingHooks: string(PhasePre)})
-	deletions, kept, err := r.planCleanup(ctx, current, running.Created)
+	deletions, kept, err := s.planCleanup(ctx, current, running.Created)
 	if err != nil {
 		return nil, err
 	}
+	s.kept = kept
 
-	// Pods that serve still finish their requests, so what they call goes after them.
-	var serving []object.Key
-	if len(deletions) > 0 {
-		serving = r.listServingCanaryPods(ctx, changes)
-	}
-	if len(serving) > 0 {
+	if len(s.serving) > 0 && len(deletions) > 0 {
 		unbindings, err := planUnbindings(deletions)
 		if err != nil {
 			return nil, err
 		}
 		changes = append(changes, unbindings...)
+
+		for _, o := range slices.Backward(deletions) {
+			deferred = append(deferred, o.Key)
+		}
 		deletions = nil
 	}
 
 	spec := current.CopySpec()
 	record.UndoCanary(&spec, running.PendingHooks, isAmong(deletions))
-	if failure := failed.result.Failure; failure != "" {
-		spec.Canary = &api.ReleaseCanary{Digest: r.Plan.Digest, Deployment: &failed.Key, Failure: fmt.Sprintf("%s: %s", failed.Key, failure), FailedAt: timestamp()}
+	if failed := s.subject; failed.result.Failure != "" {
+		failure := fmt.Sprintf("%s: %s", failed.Key, failed.result.Failure)
+		spec.Canary = &api.ReleaseCanary{Digest: s.Plan.Digest, Deployment: &failed.Key, Failure: failure, FailedAt: timestamp()}
 	}
 
-	_, err = r.journal.amend(ctx, current, spec, append(changes, deletions...))
-	if err != nil || len(serving) == 0 {
-		return kept, err
-	}
-
-	r.awaitCanaryPods(ctx, serving)
-	err = retryStale(func() (err error) {
-		kept, err = r.deleteCanaryObjects(ctx, running.Created)
-		return err
-	})
-	return kept, err
+	_, err = s.journal.amend(ctx, current, spec, append(changes, deletions...))
+	return deferred, err
 }
 
 // planUnbindings takes the variables from the Dependencies whose deletion waits. The server would
@@ -115,9 +136,13 @@ func isAmong(objects []ObjectPlan) func(object.Key) bool {
 	}
 }
 
-// listServingCanaryPods returns the ready new pods of the Deployments that restores change.
-func (r *Run) listServingCanaryPods(ctx context.Context, restores []ObjectPlan) (serving []object.Key) {
-	for _, o := range restores {
+// listServingCanaryPods returns the ready new pods of the release's held Deployments.
+func (r *Run) listServingCanaryPods(ctx context.Context) (serving []object.Key) {
+	for _, o := range r.listPending() {
+		if o.readHold() == nil {
+			continue
+		}
+
 		pods, _ := ListCanaryPods(ctx, r.client, o.Key) // unreadable pods must not prevent their removal
 		for _, pod := range pods {
 			if podstate.IsReady(pod) {
@@ -129,19 +154,36 @@ func (r *Run) listServingCanaryPods(ctx context.Context, restores []ObjectPlan) 
 }
 
 // maxCanaryDrain is how long the objects of a failed canary wait for its pods to end.
-const maxCanaryDrain = 30 * time.Second
+const maxCanaryDrain = 2 * time.Minute
 
-func (r *Run) awaitCanaryPods(ctx context.Context, pods []object.Key) {
-	ctx, cancel := context.WithTimeout(ctx, maxCanaryDrain)
-	defer cancel()
+// canaryDrainStep passes when the pods of a removed canary have ended.
+type canaryDrainStep struct {
+	*Run
+	// pods are not known to have ended.
+	pods     []object.Key
+	reported object.Key
+}
 
-	isGone := func(k object.Key) bool {
-		pod, err := request.Get(ctx, r.client, k)
-		return err == nil && pod.IsZero()
+func (s *canaryDrainStep) advance(ctx context.Context) (status, error) {
+	s.pods = slices.DeleteFunc(s.pods, func(k object.Key) bool { return s.hasPodEnded(ctx, k) })
+	if len(s.pods) == 0 {
+		return passed, nil
 	}
-	for pods = slices.DeleteFunc(pods, isGone); len(pods) > 0 && sleep.For(ctx, oldPodsInterval); {
-		pods = slices.DeleteFunc(pods, isGone)
+
+	reported := s.reported
+	s.reported = s.pods[0]
+	return s.awaitOldPod(s.reported, reported), nil
+}
+
+// hasPodEnded returns false for a pod that cannot be read.
+func (r *Run) hasPodEnded(ctx context.Context, k object.Key) bool {
+	live, err := request.Get(ctx, r.client, k)
+	if err != nil || live.IsZero() {
+		return err == nil
 	}
+
+	pod, err := api.Decode[corev1.Pod](live)
+	return err == nil && (podstate.Ended(pod) || !r.awaitsDeletedPod(pod))
 }
 
 // deleteCanaryObjects deletes what was created for a canary whose end is recorded already.

@@ -98,6 +98,11 @@ func (r *Run) abandonCanaries(ctx context.Context, s step, last status) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abandonTimeout)
 	defer cancel()
 
+	running, isCanary := s.action.(*canaryStep)
+	if isCanary && running.isHeld {
+		running.serving = r.listServingCanaryPods(ctx)
+	}
+
 	var hasEnded, hasFailed bool
 	for _, o := range r.Plan.Objects {
 		restored, err := r.endHold(ctx, o)
@@ -107,7 +112,7 @@ func (r *Run) abandonCanaries(ctx context.Context, s step, last status) {
 	r.holds.areEnded = hasEnded && !hasFailed
 	r.holds.areGone = !hasEnded && !hasFailed
 
-	if running, ok := s.action.(*canaryStep); ok && r.holds.areEnded {
+	if isCanary && r.holds.areEnded {
 		running.cleanUp(ctx)
 	}
 }

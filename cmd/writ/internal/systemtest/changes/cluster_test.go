@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -43,6 +44,8 @@ type cluster struct {
 	judge    *judge
 	random   *rand.Rand
 	started  int
+	// stopDelay is how long each pod takes to stop. Zero means a random time.
+	stopDelay time.Duration
 }
 
 func startCluster(ctx context.Context, j *judge, seed uint64) (*cluster, error) {
@@ -115,6 +118,12 @@ func (c *cluster) chooseDelay(most time.Duration) time.Duration {
 	return time.Duration(c.random.Int64N(int64(most)))
 }
 
+func (c *cluster) setStopDelay(delay time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.stopDelay = delay
+}
+
 func (c *cluster) runPods(ctx context.Context, events <-chan api.Event) {
 	isStarted, isStopping := map[string]bool{}, map[string]bool{}
 	for event := range events {
@@ -141,6 +150,10 @@ func (c *cluster) stopPod(ctx context.Context, pod object.Object, endOfGrace tim
 	if delay > 12*time.Second {
 		delay += time.Until(endOfGrace)
 	}
+
+	c.mu.Lock()
+	delay = cmp.Or(c.stopDelay, delay)
+	c.mu.Unlock()
 
 	if sleep.For(ctx, delay) {
 		_, _ = c.client.DeleteWith(ctx, pod.Key(), registry.DeleteOptions{UID: pod.Meta().UID, GracePeriodSeconds: new(int64(0))}) // it may be gone

@@ -155,6 +155,18 @@ type session struct {
 }
 
 func runSequence(t *testing.T, seed uint64, sequence Sequence) (violation, log string) {
+	return runSession(t, seed, func(ctx context.Context, s *session) {
+		hasViolation := false
+		for i := 0; i < len(sequence) && !hasViolation; i++ {
+			fmt.Fprintf(&s.log, "=== commit %d, target %q, polling: %t\n", i, s.target, s.polls)
+			s.runCommit(ctx, sequence[i])
+			s.withJudge(func(j *judge) { hasViolation = j.violation != "" })
+		}
+	})
+}
+
+// runSession calls use with a new cluster and a fake clock.
+func runSession(t *testing.T, seed uint64, use func(context.Context, *session)) (violation, log string) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &session{target: []apply.Target{apply.Writ, apply.Kube}[seed%2], polls: seed%4 >= 2, unavoidable: map[string]bool{}}
 		j := &judge{writesOneByOne: s.target == apply.Kube, declared: map[[2]string]bool{}, claims: map[int]object.Key{}}
@@ -166,11 +178,7 @@ func runSequence(t *testing.T, seed uint64, sequence Sequence) (violation, log s
 			t.Fatal(err)
 		}
 
-		for i := 0; i < len(sequence) && violation == ""; i++ {
-			fmt.Fprintf(&s.log, "=== commit %d, target %q, polling: %t\n", i, s.target, s.polls)
-			s.runCommit(ctx, sequence[i])
-			s.withJudge(func(j *judge) { violation = j.violation })
-		}
+		use(ctx, s)
 
 		s.rivals.Wait()
 		stop()
