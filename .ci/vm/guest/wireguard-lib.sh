@@ -32,6 +32,11 @@ stopCaptures() {
 	captures=()
 }
 
+# listPackets NAME FILTER prints the first packets that match.
+listPackets() {
+	tcpdump -n -r - -c 20 "$2" <"/root/$1.pcap" 2>/dev/null
+}
+
 # countPackets NAME FILTER
 countPackets() {
 	tcpdump -n -r - --count "$2" <"/root/$1.pcap" 2>/dev/null | cut -d ' ' -f 1

@@ -12,7 +12,9 @@ retry expectDownload timeout 20 busybox wget -q -O - http://192.0.2.1/large
 stopCaptures
 
 expect 'packets of WireGuard' $(($(countPackets public 'udp port 51820') > 100)) 1
-expect 'other packets' "$(countPackets public 'not udp port 51820')" 0
+# The leader tests the published Ingress port of machine two as a client would, and may do so now.
+listPackets public 'not udp port 51820'
+expect 'other packets' "$(countPackets public 'not udp port 51820 and not (tcp and dst host 198.51.100.2)')" 0
 expect 'the marker on the public link' "$(findMarker public)" absent
 expect 'the marker inside WireGuard' "$(findMarker inner)" found
 
