@@ -17,7 +17,7 @@ env:
   STAGING: staging
   PRODUCTION: prod
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: 7f6fee43049c6e7d21ae1d37dd95e640018e2a30
+  WRIT_VERSION: c8e3246d66482eacac361e36b67ded5598b9468a
 defaults:
   run: {shell: bash}
 jobs:

@@ -22,7 +22,7 @@ permissions:
 env:
   CONFIG: config
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: 7f6fee43049c6e7d21ae1d37dd95e640018e2a30
+  WRIT_VERSION: c8e3246d66482eacac361e36b67ded5598b9468a
   PREVIEW_ENV: ${{ vars.PREVIEW_ENV }}
 # The runs of one pull request share its comment and its copy. With previews, a run is not
 # interrupted, and the newest one waits for it.

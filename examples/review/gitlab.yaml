@@ -44,7 +44,7 @@ writ-review:
   image: golang:1.26
   variables: &variables
     CONFIG: config
-    WRIT_VERSION: 7f6fee43049c6e7d21ae1d37dd95e640018e2a30 # a tag or commit
+    WRIT_VERSION: c8e3246d66482eacac361e36b67ded5598b9468a # a tag or commit
     GIT_DEPTH: "0"
     # For a project with submodules, add GIT_SUBMODULE_STRATEGY: recursive.
     # GitLab caches only paths below the project. List .writ-ci in a .dockerignore at its top.
