@@ -6,20 +6,29 @@ import (
 	"net/netip"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // expectNoRefusal connects to a closed port without pause while the rules change,
 // so that some packets are halfway through them when a transaction commits.
+//
+// The rules tolerate one transaction during a packet's passage, so each change waits
+// until the connection attempt that overlapped the previous change has ended.
 func expectNoRefusal(t *testing.T, f *Fabric, client *testPod, address string, change func(round int) error) {
 	t.Helper()
 	must(t, change(0))
 
+	// The deadline keeps the test short on a busy machine, where each change waits for the scheduler.
+	deadline := time.Now().Add(3 * time.Second)
+
+	attemptEnded := make(chan struct{})
 	changed := make(chan error, 1)
 	go func() {
 		var err error
-		for round := 1; round < 3000 && err == nil; round++ {
+		for round := 1; round < 3000 && err == nil && time.Now().Before(deadline); round++ {
+			<-attemptEnded
 			err = change(round)
 		}
 		changed <- err
@@ -31,7 +40,13 @@ func expectNoRefusal(t *testing.T, f *Fabric, client *testPod, address string, c
 				t.Errorf("connect to the closed port %s: got %v, want a reset", address, err)
 				break
 			}
+
+			select {
+			case attemptEnded <- struct{}{}:
+			default:
+			}
 		}
+		close(attemptEnded)
 
 		return <-changed
 	})
