@@ -23,6 +23,9 @@ func (c *Client) CreateToken(ctx context.Context, namespace, account string, spe
 	if err != nil {
 		return r.Status, err
 	}
-	err = c.call(ctx, request{method: http.MethodPost, path: path + "/token", body: body}, maxObject, &r)
-	return r.Status, err
+
+	// Decoding into r would write through the pointers of the caller's spec.
+	var answer authenticationv1.TokenRequest
+	err = c.call(ctx, request{method: http.MethodPost, path: path + "/token", body: body}, maxObject, &answer)
+	return answer.Status, err
 }
