@@ -220,7 +220,7 @@ typecheck: ## Check that writ and the client's tests compile for PLATFORMS, with
 
 .PHONY: vuln
 vuln: ## Check writ for known vulnerabilities (needs vuln.go.dev, or a database in VULNDB).
-	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.10.0 $(if $(VULNDB),-db $(VULNDB)) ./cmd/writ
+	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0 $(if $(VULNDB),-db $(VULNDB)) ./cmd/writ
 
 .PHONY: test-install
 test-install: PLATFORMS = linux/$(shell $(GO) env GOARCH)
@@ -240,10 +240,10 @@ templates: $(PINNED) $(TOOLS)/helm $(BIN)/docker-registry ## Run the CI template
 	$(call runSuites,templates) -count=1 -timeout $(if $(WRIT_FULL),2h,20m)
 
 $(BIN)/renovate/node_modules:
-	npm install --silent --no-save --ignore-scripts --prefix $(@D) renovate@39.264.1
+	npm install --silent --no-save --ignore-scripts --prefix $(@D) renovate@44.121.2
 
 .PHONY: renovate
-renovate: $(BIN)/renovate/node_modules ## Check examples/renovate with Renovate's validator and extraction (needs npm, and Node.js 20 or 22).
+renovate: $(BIN)/renovate/node_modules ## Check examples/renovate with Renovate's validator and extraction (needs npm and Node.js 26).
 	$(call runSuites,renovate) -count=1 -timeout 10m
 
 # The tests run the real kubectl: the one on PATH when it is 1.32 or newer,
@@ -254,18 +254,20 @@ find-kubectl:
 	@if found=$$(.ci/kubectl/find.sh) && ! [ "$$found" -ef $(BIN)/kubectl ]; then ln -sf "$$found" $(BIN)/kubectl; fi
 kubectl: find-kubectl ## Find or build kubectl for the tests.
 	@[ -x $(BIN)/kubectl ] || { echo "building kubectl" >&2; rm -f $(BIN)/kubectl; \
-	  cd .ci/kubectl && $(GO) build -ldflags "$(VERSIONED)" -o $(BIN)/kubectl .; }
+	  cd .ci/kubectl && $(GO) build -ldflags "$(call setVersion,38,0)" -o $(BIN)/kubectl .; }
 
-# The current Kubernetes, from source: kube-apiserver alone takes 20 minutes of CPU time.
+# setVersion gives the linker flags that make a Kubernetes program report the version 1.$(1).$(2).
+setVersion = $(addprefix -X k8s.io/component-base/version.,gitVersion=v1.$(1).$(2) gitMajor=1 gitMinor=$(1))
+
+# Kubernetes from source: kube-apiserver alone takes 20 minutes of CPU time.
 KUBE := $(BIN)/kube
-VERSIONED := -X k8s.io/component-base/version.gitVersion=v1.37.2 -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=37
 $(KUBE)/etcd:
 	cd .ci/kube/etcd && $(GO) build -o $@ go.etcd.io/etcd/server/v3
 $(KUBE)/kube-%:
-	cd .ci/kube/apiserver && $(GO) build -ldflags "$(VERSIONED)" -o $@ k8s.io/kubernetes/cmd/kube-$*
+	cd .ci/kube/apiserver && $(GO) build -ldflags "$(call setVersion,37,3)" -o $@ k8s.io/kubernetes/cmd/kube-$*
 
 # CloudNativePG's source, for its CRDs.
-CNPG_MODULE := github.com/cloudnative-pg/cloudnative-pg@v1.30.2
+CNPG_MODULE := github.com/cloudnative-pg/cloudnative-pg@v1.31.0
 CNPG = $$(cd / && $(GO) mod download $(CNPG_MODULE) && $(GO) list -m -f '{{.Dir}}' $(CNPG_MODULE))
 
 .PHONY: cloudnative-pg

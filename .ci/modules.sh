@@ -6,9 +6,10 @@
 set -eu
 cd "$(dirname "$0")/.."
 
+# kube-router needs an unreleased commit of netlink, which Kubernetes' packages do not import.
 listDifferences() {
 	awk '{ sub(/^require /, "") }
-		$2 !~ /^v[0-9]/ { next }
+		$2 !~ /^v[0-9]/ || $1 == "github.com/vishvananda/netlink" { next }
 		NR == FNR { wanted[$1] = $2; next }
 		$1 in wanted && wanted[$1] != $2 { print $1 "@" wanted[$1] }' go.mod "$1/go.mod"
 }

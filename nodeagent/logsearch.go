@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/google/uuid"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -82,7 +81,7 @@ func (s *podSet) trackLogOwners(ctx context.Context) {
 		entries, _ := os.ReadDir(s.a.logs.Dir()) // first, because a pod is hosted before it has logs
 		hosted := s.hosted()
 		for _, e := range entries {
-			if !durable && uuid.Validate(e.Name()) == nil && !slices.ContainsFunc(hosted, func(p *corev1.Pod) bool { return string(p.UID) == e.Name() }) {
+			if !durable && isUID(e.Name()) && !slices.ContainsFunc(hosted, func(p *corev1.Pod) bool { return string(p.UID) == e.Name() }) {
 				if err := s.a.archive.Retire(e.Name()); err != nil {
 					s.a.log.Warn("remove logs of deleted pod", "error", err.Error())
 				}

@@ -6,8 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/writ-dev/writ/cluster/sleep"
 	"github.com/writ-dev/writ/nodeagent/runtime"
@@ -37,7 +36,7 @@ func (s *podSet) removeOrphans(ctx context.Context, durable runtime.Durable) err
 		entries, _ := os.ReadDir(dir) // absent until the first pod
 		for _, e := range entries {
 			// Anything else in a directory that the user chose is not the agent's.
-			if uuid.Validate(e.Name()) == nil {
+			if isUID(e.Name()) {
 				orphans[e.Name()] = true
 			}
 		}
@@ -56,6 +55,12 @@ func (s *podSet) removeOrphans(ctx context.Context, durable runtime.Durable) err
 		err = errors.Join(err, cause)
 	}
 	return err
+}
+
+// isUID reports whether the name of a directory can be the UID of a pod.
+func isUID(name string) bool {
+	_, err := uuid.Parse(name)
+	return err == nil
 }
 
 // volumeDir has a directory for each pod.

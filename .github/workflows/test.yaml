@@ -15,7 +15,7 @@ jobs:
     - uses: actions/checkout@v4
       with: {fetch-depth: 0, persist-credentials: false}
     - uses: actions/setup-go@v5
-      with: {go-version: "1.26", check-latest: true}
+      with: {go-version: "1.27", check-latest: true}
     - name: Allow rootless pods
       run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
     # The runner lacks some of the programs that .ci/run installs. With CI set, their tests would fail.
@@ -34,5 +34,5 @@ jobs:
     - uses: actions/checkout@v4
       with: {persist-credentials: false}
     - uses: actions/setup-go@v5
-      with: {go-version: "1.26", check-latest: true}
+      with: {go-version: "1.27", check-latest: true}
     - run: env -u CI WRIT_SUITES=quick,slow xargs go test -vet=off -timeout 40m < .ci/client-packages.txt

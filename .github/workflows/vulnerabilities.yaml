@@ -15,5 +15,5 @@ jobs:
     - uses: actions/checkout@v4
       with: {persist-credentials: false}
     - uses: actions/setup-go@v5
-      with: {go-version: "1.26", check-latest: true}
+      with: {go-version: "1.27", check-latest: true}
     - run: make vuln

@@ -48,7 +48,7 @@ var enums = map[reflect.Type][]string{
 	reflect.TypeFor[networkingv1.PolicyType]():                         {"Ingress", "Egress"},
 	reflect.TypeFor[policyv1.UnhealthyPodEvictionPolicyType]():         {"IfHealthyBudget", "AlwaysAllow"},
 	reflect.TypeFor[corev1.PodPhase]():                                 {"Pending", "Running", "Succeeded", "Failed", "Unknown"},
-	reflect.TypeFor[corev1.SeccompProfileType]():                       {"RuntimeDefault", "Localhost", "Unconfined"},
+	reflect.TypeFor[corev1.SeccompProfileType]():                       {"RuntimeDefault", "Localhost", "Unconfined", "OCI"},
 	reflect.TypeFor[corev1.StorageMedium]():                            {"Memory", "HugePages"},
 	reflect.TypeFor[corev1.TaintEffect]():                              {"NoSchedule", "PreferNoSchedule", "NoExecute"},
 	reflect.TypeFor[corev1.TolerationOperator]():                       {"Exists", "Equal", "Lt", "Gt"},

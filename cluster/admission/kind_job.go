@@ -28,7 +28,9 @@ spec.completions
 spec.managedBy = kubernetes.io/job-controller
 spec.maxFailedIndexes
 spec.parallelism
-spec.podFailurePolicy.*
+spec.podFailurePolicy.rules[].action
+spec.podFailurePolicy.rules[].onExitCodes.*
+spec.podFailurePolicy.rules[].onPodConditions[].*
 spec.podReplacementPolicy
 spec.selector.*
 spec.successPolicy.*

@@ -72,13 +72,22 @@ func (p *problems) validateContainerSecurity(at string, s *corev1.SecurityContex
 }
 
 func (p *problems) validateSeccomp(at string, s *corev1.SeccompProfile) {
-	switch {
-	case s == nil:
-	case s.Type == corev1.SeccompProfileTypeLocalhost:
+	if s == nil {
+		return
+	}
+
+	p.requireValue(at+".type", string(s.Type))
+
+	if s.Type == corev1.SeccompProfileTypeLocalhost {
 		p.requireValue(at+".localhostProfile", deref(s.LocalhostProfile))
-	default:
-		p.requireValue(at+".type", string(s.Type))
+	} else {
 		p.forbidIf(s.LocalhostProfile != nil, at+".localhostProfile", "unless type is Localhost")
+	}
+
+	if s.Type == corev1.SeccompProfileTypeOCI {
+		p.requireValue(at+".oci.ref", deref(s.OCI).Ref)
+	} else {
+		p.forbidIf(s.OCI != nil, at+".oci", "unless type is OCI")
 	}
 }
 

@@ -82,7 +82,7 @@ func TestStrict(t *testing.T) {
 			[]string{
 				`.metadata.labels.a: 1 is a number, and labels are strings; quote it: "1"`,
 				`.spec.replicas: must be a number, not the string "x"`,
-				`.spec.zzzzzzzz: spec has no field "zzzzzzzz"; available: minReadySeconds, paused, progressDeadlineSeconds, replicas, revisionHistoryLimit, selector, strategy, template`,
+				`.spec.zzzzzzzz: spec has no field "zzzzzzzz"; available: minReadySeconds, paused, progressDeadlineSeconds, replicas, revisionHistoryLimit, scheduling, selector, strategy, template`,
 			}},
 		{"inline structs and raw JSON", api.Pod, `{"metadata":{"managedFields":[{"fieldsV1":{"f:x":{}}}]},"spec":{"volumes":[{"name":"a","emptyDir":{}}]}}`, nil},
 		{"duplicate keys", api.ConfigMap, `{"data":{"a":"1","b":"2","a":"3"}}`,

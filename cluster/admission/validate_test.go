@@ -174,6 +174,10 @@ func TestValidate(t *testing.T) {
 		{"volume twice", aPod, `spec: {volumes: [{name: v}, {name: v}]}`, []string{duplicate + " .spec.volumes[1]"}},
 		{"volume path leads out", aPod, `spec: {volumes: [{name: v, secret: {secretName: s, items: [{key: k, path: a/../../b}]}}]}`, []string{invalid + " .spec.volumes[0].secret.items[0].path"}},
 		{"decimal mode", aPod, `spec: {volumes: [{name: v, configMap: {name: m, defaultMode: 755}}]}`, []string{invalid + " .spec.volumes[0].configMap.defaultMode"}},
+		{"seccomp type without its artifact", aPod, container(`securityContext: {seccompProfile: {type: OCI}}`),
+			[]string{required + " .spec.containers[0].securityContext.seccompProfile.oci.ref", unsupported + " .spec.containers[0].securityContext.seccompProfile.type"}},
+		{"seccomp artifact without its type", aPod, container(`securityContext: {seccompProfile: {type: RuntimeDefault, oci: {ref: a}}}`),
+			[]string{immutable + " .spec.containers[0].securityContext.seccompProfile.oci", unsupported + " .spec.containers[0].securityContext.seccompProfile.oci"}},
 		{"root but not root", aPod, container(`securityContext: {runAsNonRoot: true, runAsUser: 0}`), nil},
 
 		{"selector", aDeployment, `spec: {selector: {matchLabels: {app: x}}}`, []string{invalid + " .spec.template.metadata.labels"}},

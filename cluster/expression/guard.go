@@ -3,8 +3,8 @@ package expression
 import (
 	"slices"
 
-	"github.com/google/cel-go/common/ast"
-	"github.com/google/cel-go/common/operators"
+	"cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/operators"
 )
 
 // findOperandKinds returns the kinds of objects for which operand i of a call affects

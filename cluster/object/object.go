@@ -207,7 +207,8 @@ func notString(b []byte, field string) string {
 	var tree struct {
 		Metadata map[string]map[string]any `json:"metadata"`
 	}
-	_, name, ok := strings.Cut(field, "metadata.")
+	_, inMetadata, ok := strings.Cut(field, "metadata.")
+	name, _, _ := strings.Cut(inMetadata, ".")
 	if !ok || (name != "labels" && name != "annotations") {
 		return ""
 	}

@@ -7,7 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/intstr"
-	smd "sigs.k8s.io/structured-merge-diff/v6/schema"
+	smd "sigs.k8s.io/structured-merge-diff/v7/schema"
 
 	"github.com/writ-dev/writ/cluster/api"
 )

@@ -7,6 +7,9 @@
 // It is pure but for the clock, which is given. Objects are decoded JSON trees
 // with exact numbers, and are not changed.
 //
+// The exported field paths and sets are of structured-merge-diff v6, because the
+// released API has these types. Merging uses v7, as apimachinery does.
+//
 // This package is a building block of Writ. docs/architecture.md lists those for users.
 package ownership
 
@@ -23,8 +26,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/managedfields"
-	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
-	"sigs.k8s.io/structured-merge-diff/v6/typed"
+	"sigs.k8s.io/structured-merge-diff/v7/fieldpath"
+	"sigs.k8s.io/structured-merge-diff/v7/typed"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"

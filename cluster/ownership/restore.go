@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
-	smd "sigs.k8s.io/structured-merge-diff/v6/schema"
+	smd "sigs.k8s.io/structured-merge-diff/v7/schema"
 )
 
 // ApplyWithDuplicates is Apply for a document that may repeat a list key, such as

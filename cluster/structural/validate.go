@@ -210,7 +210,7 @@ func (c *checker) unknown(s *Schema, path, key string) {
 	hint := ""
 	if near := api.Nearest(key, names); near != "" {
 		hint = api.DidYouMean(near)
-	} else if len(names) > 0 && len(names) <= 8 {
+	} else if len(names) > 0 && len(names) <= 10 {
 		hint = "available: " + strings.Join(names, ", ")
 	}
 	c.add(api.CodeUnknownField, api.FieldPath(path, key), fmt.Sprintf("%s has no field %q", owner, key), hint)

@@ -84,7 +84,7 @@ var only = map[string]string{
 	"github.com/containerd/containerd":        "nodeagent/image nodeagent/runtime/containerd nodeagent/runtime/containerd/containerdtest",
 	"github.com/gomodule/redigo":              "examples/shop/api",
 	"github.com/lib/pq":                       "examples/shop/api",
-	"github.com/google/cel-go":                "cluster/expression",
+	"cel.dev/cel-go":                          "cluster/expression",
 	"github.com/google/go-containerregistry":  "cluster/imagearchive nodeagent/image nodeagent/runtime/internal/registrytest cmd/writ/internal/source/fetch",
 	"github.com/google/go-dap":                "cmd/writ/internal/editor/debug",
 	"github.com/sourcegraph/jsonrpc2":         "cmd/writ/internal/editor/lsp",

@@ -32,7 +32,7 @@ jobs:
         fetch-depth: 0
         token: ${{ secrets.WRIT_PUSH_TOKEN || github.token }}
     - uses: actions/setup-go@v5
-      with: {go-version: "1.26", cache: false}
+      with: {go-version: "1.27", cache: false}
     - uses: actions/cache@v4
       with:
         path: ~/go/bin/writ
@@ -73,7 +73,7 @@ jobs:
         fetch-depth: 0
         token: ${{ secrets.WRIT_PUSH_TOKEN || github.token }}
     - uses: actions/setup-go@v5
-      with: {go-version: "1.26", cache: false}
+      with: {go-version: "1.27", cache: false}
     - uses: actions/cache@v4
       with:
         path: ~/go/bin/writ

@@ -7,7 +7,7 @@
 .writ-delivery: &job
   stage: deploy
   inherit: {default: [tags]}
-  image: golang:1.26
+  image: golang:1.27
   variables:
     CONFIG: config
     STAGING: staging

@@ -36,7 +36,7 @@ jobs:
     runs-on: ubuntu-latest
     steps:
     - uses: actions/setup-go@v5
-      with: {go-version: "1.26", cache: false}
+      with: {go-version: "1.27", cache: false}
     - uses: actions/cache@v4
       with:
         path: ~/go/bin/writ
@@ -52,7 +52,7 @@ jobs:
         # The default is the merge ref, which a closed pull request may no longer have.
         ref: ${{ github.event.action == 'closed' && (github.event.pull_request.merged && github.sha || github.event.pull_request.head.sha) || '' }}
     - uses: actions/setup-go@v5
-      with: {go-version: "1.26", cache: false}
+      with: {go-version: "1.27", cache: false}
     - uses: actions/cache@v4
       with:
         path: ~/go/bin/writ

@@ -28,7 +28,7 @@
 
 # Without the workflow rules, your pipeline stays as it is, and gets this warning.
 writ-setup:
-  image: golang:1.26
+  image: golang:1.27
   inherit: {default: [tags]}
   needs: []
   rules:
@@ -41,7 +41,7 @@ writ-setup:
 writ-review:
   inherit: {default: [tags]}
   needs: []
-  image: golang:1.26
+  image: golang:1.27
   variables: &variables
     CONFIG: config
     WRIT_VERSION: c8e3246d66482eacac361e36b67ded5598b9468a # a tag or commit
@@ -102,7 +102,7 @@ writ-review:
 writ-preview:
   inherit: {default: [tags]}
   needs: [writ-review]
-  image: golang:1.26
+  image: golang:1.27
   # Buildah runs inside the job's container.
   variables: {<<: *variables, STORAGE_DRIVER: vfs, BUILDAH_ISOLATION: chroot}
   rules:
@@ -217,7 +217,7 @@ writ-preview:
 writ-preview-stop:
   inherit: {default: [tags]}
   needs: []
-  image: golang:1.26
+  image: golang:1.27
   variables: {<<: *variables, GIT_STRATEGY: none}
   rules:
   - if: *is-previewed

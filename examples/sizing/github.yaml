@@ -18,7 +18,7 @@ jobs:
     steps:
     - uses: actions/checkout@v4
     - uses: actions/setup-go@v5
-      with: {go-version: "1.26", cache: false}
+      with: {go-version: "1.27", cache: false}
     - env:
         WRIT_VERSION: ${{ vars.WRIT_VERSION }}
       run: go install "github.com/writ-dev/writ/cmd/writ@${WRIT_VERSION:?set this repository variable to a tag or commit that has writ recommend}"

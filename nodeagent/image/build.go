@@ -170,7 +170,7 @@ func (b *builder) inspect(ctx context.Context) (program, key string, err error) 
 		}
 		program = filepath.Base(abs)
 	}
-	sum := sha256.Sum256([]byte(strings.Join([]string{"3", b.options.OS, b.options.Arch, program, linkFlags, string(b.certificates), out}, "\n")))
+	sum := sha256.Sum256([]byte(strings.Join([]string{"4", b.options.OS, b.options.Arch, program, linkFlags, string(b.certificates), out}, "\n")))
 	return program, hex.EncodeToString(sum[:]), nil
 }
 

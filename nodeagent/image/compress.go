@@ -22,7 +22,7 @@ import (
 
 // compressionRecord starts the name of a file below builds/ that holds the digest of a
 // layer's compressed form. Change it, and the key of Go builds, if gzip's output changes.
-const compressionRecord = "gzip-1-"
+const compressionRecord = "gzip-2-"
 
 // putCompressed stores a built image with all its layers compressed. An image that has no
 // plain layer keeps its digest.

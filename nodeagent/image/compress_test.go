@@ -40,7 +40,7 @@ func TestCompressionIsStable(t *testing.T) {
 	plain := must(programImage(bytes.Repeat([]byte("text "), 20000), "program", "linux", runtime.GOARCH))
 	layer := must(storeAsBuild(t, open(t), plain).Manifest()).Layers[0]
 
-	if layer.Digest.Hex != "b1facf7bf0796c70f2670b91a7a47c49b23d42969981cc569e4ae23a094ef8f5" {
+	if layer.Digest.Hex != "96c53e8654daac2db76b19bf54084b15a20e6da5da43bf49eddd66752a4b06b9" {
 		t.Errorf("the compressed layer has the new digest %s; see compressionRecord", layer.Digest)
 	}
 }

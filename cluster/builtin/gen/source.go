@@ -27,7 +27,7 @@ type sources struct {
 // open finds the modules with the Kubernetes types.
 func open() (sources, error) {
 	s := sources{dirs: map[string]string{}, packages: map[string]*source{}}
-	out, err := exec.Command("go", "list", "-m", "-f", "{{.Path}} {{.Version}} {{.Dir}}", "k8s.io/api", "k8s.io/apimachinery", "k8s.io/apiextensions-apiserver").Output()
+	out, err := exec.Command("go", "list", "-m", "-f", "{{.Path}} {{.Version}} {{.Dir}}", "k8s.io/api", "k8s.io/apimachinery", "k8s.io/apiextensions-api").Output()
 	if err != nil {
 		return s, fmt.Errorf("find the modules: %w", err)
 	}

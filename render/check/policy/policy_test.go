@@ -161,10 +161,10 @@ func TestWrongFiles(t *testing.T) {
 		{"path", "policies: [{name: a, rule: 'true', path: spec}]", `p/a.yaml:1:42: .policies[0].path: invalid field path "spec" (write a field such as .spec.replicas)`},
 		{"pattern", "policies: [{name: a, rule: 'true', match: {names: ['[']}}]", `p/a.yaml:1:52: .policies[0].match.names[0]: invalid pattern "["`},
 		{"syntax of a rule", "policies:\n- name: a\n  rule: object.a ==\n", "p/a.yaml:3:20: .policies[0].rule: syntax error: mismatched input <EOF>"},
-		{"quoted rule", "policies:\n- name: a\n  rule: 'object.a + nothing.b'\n", "p/a.yaml:3:21: .policies[0].rule: undeclared reference to 'nothing' (in container '')"},
-		{"rule of several lines", "policies:\n- name: a\n  rule: |\n    object.a == 1 &&\n    nothing.b\n", "p/a.yaml:5:5: .policies[0].rule: undeclared reference to 'nothing' (in container '')"},
+		{"quoted rule", "policies:\n- name: a\n  rule: 'object.a + nothing.b'\n", "p/a.yaml:3:21: .policies[0].rule: undeclared reference to 'nothing'"},
+		{"rule of several lines", "policies:\n- name: a\n  rule: |\n    object.a == 1 &&\n    nothing.b\n", "p/a.yaml:5:5: .policies[0].rule: undeclared reference to 'nothing'"},
 		{"no truth value", "policies: [{name: a, rule: '1 + 1'}]", "p/a.yaml:1:29: .policies[0].rule: evaluates to int, expected bool"},
-		{"two subjects", "policies: [{name: a, rule: 'edge.start == object.kind'}]", "p/a.yaml:1:43: .policies[0].rule: undeclared reference to 'object' (in container '') (a rule about edge cannot use other variables)"},
+		{"two subjects", "policies: [{name: a, rule: 'edge.start == object.kind'}]", "p/a.yaml:1:43: .policies[0].rule: undeclared reference to 'object' (a rule about edge cannot use other variables)"},
 		{"message that is no text", "policies: [{name: a, rule: 'object.x', messageExpression: '1'}]", "p/a.yaml:1:60: .policies[0].messageExpression: evaluates to int, expected string"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

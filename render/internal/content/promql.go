@@ -13,10 +13,8 @@ import (
 
 // ruleParser accepts what any feature flag of Prometheus allows.
 var ruleParser = parser.NewParser(parser.Options{
-	EnableExperimentalFunctions:  true,
-	ExperimentalDurationExpr:     true,
-	EnableExtendedRangeSelectors: true,
-	EnableBinopFillModifiers:     true,
+	EnableExperimentalFunctions: true,
+	EnableBinopFillModifiers:    true,
 })
 
 var quoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)

@@ -22,7 +22,7 @@ const skipMarker = "+argocd:skip-file-rendering"
 // addDirectory builds the manifests of a directory together, and each Jsonnet file.
 func (r *resolution) addDirectory(source lang.Value, dir string) {
 	options := source.Get("directory")
-	filters := map[string]glob.Glob{}
+	filters := map[string]*glob.Pattern{}
 	for _, name := range []string{"include", "exclude"} {
 		if pattern := options.Get(name); pattern.Text != "" {
 			g, err := glob.Compile(pattern.Text)

@@ -62,12 +62,12 @@ func (l layout) mapPath(name string) (string, bool) {
 }
 
 type copyRule struct {
-	from    glob.Glob
-	exclude []glob.Glob
+	from    *glob.Pattern
+	exclude []*glob.Pattern
 }
 
 func (c copyRule) matches(name string) bool {
-	return c.from.Match(name) && !slices.ContainsFunc(c.exclude, func(g glob.Glob) bool { return g.Match(name) })
+	return c.from.Match(name) && !slices.ContainsFunc(c.exclude, func(g *glob.Pattern) bool { return g.Match(name) })
 }
 
 // findSource resolves a sourceRef, or reports why it cannot be followed.
@@ -183,7 +183,7 @@ func (r *resolution) readArtifact(key object.Key, sources, artifact lang.Value) 
 }
 
 func newCopyRule(from string, exclude []string) (c copyRule, err error) {
-	compile := func(pattern string) glob.Glob {
+	compile := func(pattern string) *glob.Pattern {
 		// "**/" also matches no directory, and a directory stands for its content.
 		g, problem := glob.Compile(strings.ReplaceAll(strings.TrimSuffix(pattern, "/"), "**/", "{**/,}")+"{,/**}", '/')
 		err = cmp.Or(err, problem)

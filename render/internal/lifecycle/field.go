@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-//go:generate go run -tags clientset ./genfields -newest 37
+//go:generate go run -tags clientset ./genfields -newest 38
 
 //go:embed fields.txt
 var fieldsText string
