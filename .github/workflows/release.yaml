@@ -16,11 +16,11 @@ jobs:
     permissions:
       contents: write
     steps:
-    - uses: actions/checkout@v4
+    - uses: actions/checkout@v7
       with: {fetch-depth: 0, persist-credentials: false}
-    - uses: actions/setup-go@v5
+    - uses: actions/setup-go@v7
       with: {go-version: "1.27", check-latest: true, cache: false}
-    - uses: mamba-org/setup-micromamba@v2
+    - uses: mamba-org/setup-micromamba@v3
       with: {init-shell: none}
     - run: |
         sudo apt-get -qq update

@@ -12,9 +12,9 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
-    - uses: actions/checkout@v4
+    - uses: actions/checkout@v7
       with: {fetch-depth: 0, persist-credentials: false}
-    - uses: actions/setup-go@v5
+    - uses: actions/setup-go@v7
       with: {go-version: "1.27", check-latest: true}
     - name: Allow rootless pods
       run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
@@ -31,8 +31,8 @@ jobs:
     defaults:
       run: {shell: bash}
     steps:
-    - uses: actions/checkout@v4
+    - uses: actions/checkout@v7
       with: {persist-credentials: false}
-    - uses: actions/setup-go@v5
+    - uses: actions/setup-go@v7
       with: {go-version: "1.27", check-latest: true}
     - run: env -u CI WRIT_SUITES=quick,slow xargs go test -vet=off -timeout 40m < .ci/client-packages.txt

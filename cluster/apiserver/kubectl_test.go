@@ -132,7 +132,7 @@ func TestKubectlGet(t *testing.T) {
 	contains(t, "version", k.run(t, "", "version"), "Server Version: v1.33.0+writ-test")
 	contains(t, "describe", k.run(t, "", "describe", "deploy", "web", "-n", "shop"), "Replicas:", "2 desired", "GREETING:", "hello")
 	contains(t, "describe our own kind", k.run(t, "", "describe", "dep", "-n", "shop"), "Kind:         Dependency", "Consumer:", "Name:  web")
-	contains(t, "explain", k.run(t, "", "explain", "deploy.spec.template.spec.containers.image"), "Container image name", "FIELD: image <string>")
+	contains(t, "explain", k.run(t, "", "explain", "deploy.spec.template.spec.containers.image"), "the container image name", "FIELD: image <string>")
 	contains(t, "explain what is text or a number", k.run(t, "", "explain", "deploy.spec.strategy.rollingUpdate"), "maxSurge	<IntOrString>")
 	contains(t, "explain quantities", k.run(t, "", "explain", "pod.spec.containers.resources"), "limits	<map[string]Quantity>")
 	contains(t, "explain our own kind", k.run(t, "", "explain", "dependency.spec"), "DependencySpec identifies the consumer and its target.", "consumer", "Consumer is a workload in the same namespace.")

@@ -27,19 +27,19 @@ jobs:
     runs-on: ubuntu-latest # has Docker
     permissions: {contents: write, packages: write}
     steps:
-    - uses: actions/checkout@v4
+    - uses: actions/checkout@v7
       with:
         fetch-depth: 0
         token: ${{ secrets.WRIT_PUSH_TOKEN || github.token }}
-    - uses: actions/setup-go@v5
+    - uses: actions/setup-go@v7
       with: {go-version: "1.27", cache: false}
-    - uses: actions/cache@v4
+    - uses: actions/cache@v6
       with:
         path: ~/go/bin/writ
         key: writ-binary-${{ runner.os }}-${{ runner.arch }}-${{ env.WRIT_VERSION }}
     - run: test -x ~/go/bin/writ || go install "github.com/writ-dev/writ/cmd/writ@$WRIT_VERSION"
     # Log in to the registry of writ.yaml. A push to ghcr.io needs the permission packages: write.
-    - uses: docker/login-action@v3
+    - uses: docker/login-action@v4
       with:
         registry: ghcr.io
         username: ${{ github.actor }}
@@ -67,20 +67,20 @@ jobs:
     permissions: {contents: write, pull-requests: write, packages: read}
     concurrency: writ-promote
     steps:
-    - uses: actions/checkout@v4
+    - uses: actions/checkout@v7
       with:
         ref: ${{ env.BRANCH }} # its tip, which has the new pin
         fetch-depth: 0
         token: ${{ secrets.WRIT_PUSH_TOKEN || github.token }}
-    - uses: actions/setup-go@v5
+    - uses: actions/setup-go@v7
       with: {go-version: "1.27", cache: false}
-    - uses: actions/cache@v4
+    - uses: actions/cache@v6
       with:
         path: ~/go/bin/writ
         key: writ-binary-${{ runner.os }}-${{ runner.arch }}-${{ env.WRIT_VERSION }}
     - run: test -x ~/go/bin/writ || go install "github.com/writ-dev/writ/cmd/writ@$WRIT_VERSION"
     # Writ checks that the registry has the images. On ghcr.io, that needs packages: read.
-    - uses: docker/login-action@v3
+    - uses: docker/login-action@v4
       with:
         registry: ghcr.io
         username: ${{ github.actor }}

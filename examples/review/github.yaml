@@ -35,9 +35,9 @@ jobs:
     if: ${{ github.event_name == 'push' }}
     runs-on: ubuntu-latest
     steps:
-    - uses: actions/setup-go@v5
+    - uses: actions/setup-go@v7
       with: {go-version: "1.27", cache: false}
-    - uses: actions/cache@v4
+    - uses: actions/cache@v6
       with:
         path: ~/go/bin/writ
         key: writ-binary-${{ runner.os }}-${{ runner.arch }}-${{ env.WRIT_VERSION }}
@@ -46,19 +46,19 @@ jobs:
     if: ${{ github.event_name == 'pull_request' && (github.event.action != 'closed' || (vars.PREVIEW_ENV != '' && github.event.pull_request.head.repo.full_name == github.repository)) }}
     runs-on: ubuntu-latest
     steps:
-    - uses: actions/checkout@v4
+    - uses: actions/checkout@v7
       with:
         fetch-depth: 2 # for a project with submodules: 0, and add submodules: recursive
         # The default is the merge ref, which a closed pull request may no longer have.
         ref: ${{ github.event.action == 'closed' && (github.event.pull_request.merged && github.sha || github.event.pull_request.head.sha) || '' }}
-    - uses: actions/setup-go@v5
+    - uses: actions/setup-go@v7
       with: {go-version: "1.27", cache: false}
-    - uses: actions/cache@v4
+    - uses: actions/cache@v6
       with:
         path: ~/go/bin/writ
         key: writ-binary-${{ runner.os }}-${{ runner.arch }}-${{ env.WRIT_VERSION }}
     # The render cache is encrypted with cache.key. Leave that out if you pass secret inputs.
-    - uses: actions/cache@v4
+    - uses: actions/cache@v6
       with:
         path: |
           ~/.cache/writ
@@ -79,7 +79,7 @@ jobs:
         rm -f comment.md
         writ diff --base HEAD^1 --head HEAD "$CONFIG" --fetch --locked -o markdown --out comment.md --attachment review.md || [ -s comment.md ]
         writ diff --base HEAD^1 --head HEAD "$CONFIG" --fetch --locked -o html --out review.html
-    - uses: actions/upload-artifact@v4
+    - uses: actions/upload-artifact@v7
       if: ${{ !cancelled() && hashFiles('comment.md') != '' }}
       with:
         name: writ-review

@@ -16,8 +16,8 @@ jobs:
   recommend:
     runs-on: ubuntu-latest
     steps:
-    - uses: actions/checkout@v4
-    - uses: actions/setup-go@v5
+    - uses: actions/checkout@v7
+    - uses: actions/setup-go@v7
       with: {go-version: "1.27", cache: false}
     - env:
         WRIT_VERSION: ${{ vars.WRIT_VERSION }}

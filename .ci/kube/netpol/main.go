@@ -12,6 +12,7 @@ import (
 	"github.com/cloudnativelabs/kube-router/v2/pkg/controllers/netpol"
 	"github.com/cloudnativelabs/kube-router/v2/pkg/healthcheck"
 	"github.com/cloudnativelabs/kube-router/v2/pkg/options"
+	"github.com/cloudnativelabs/kube-router/v2/pkg/svcip"
 	"k8s.io/client-go/informers"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/cache"
@@ -46,25 +47,14 @@ func enforcePolicies(config *options.KubeRouterConfig) error {
 		return fmt.Errorf("find iptables and ipset: %w", err)
 	}
 
-	factory := informers.NewSharedInformerFactory(client, 0)
-	pods := factory.Core().V1().Pods().Informer()
-	namespaces := factory.Core().V1().Namespaces().Informer()
-	policies := factory.Networking().V1().NetworkPolicies().Informer()
-	factory.Start(nil)
-	factory.WaitForCacheSync(nil)
+	ranges, err := svcip.NewValidator(svcip.Config{ClusterIPCIDRs: config.ClusterIPCIDRs, EnableIPv4: config.EnableIPv4})
+	if err != nil {
+		return fmt.Errorf("parse the range of the cluster IPs: %w", err)
+	}
 
-	controller, err := netpol.NewNetworkPolicyController(client, config, pods, policies, namespaces, new(sync.Mutex), tables, sets)
+	controller, err := netpol.NewNetworkPolicyController(client, config, startInformers(client), new(sync.Mutex), nil, tables, sets, ranges, nil)
 	if err != nil {
 		return fmt.Errorf("create controller: %w", err)
-	}
-	for informer, handler := range map[cache.SharedIndexInformer]cache.ResourceEventHandler{
-		pods:       controller.PodEventHandler,
-		namespaces: controller.NamespaceEventHandler,
-		policies:   controller.NetworkPolicyEventHandler,
-	} {
-		if _, err := informer.AddEventHandler(handler); err != nil {
-			return fmt.Errorf("add event handler: %w", err)
-		}
 	}
 
 	// The controller blocks unless its heartbeats are received.
@@ -75,4 +65,27 @@ func enforcePolicies(config *options.KubeRouterConfig) error {
 	for range heartbeats {
 	}
 	return nil
+}
+
+// policyInformers implements netpol.Informers.
+type policyInformers struct {
+	pods, namespaces, policies cache.SharedIndexInformer
+}
+
+func (i policyInformers) Pods() cache.SharedIndexInformer            { return i.pods }
+func (i policyInformers) Namespaces() cache.SharedIndexInformer      { return i.namespaces }
+func (i policyInformers) NetworkPolicies() cache.SharedIndexInformer { return i.policies }
+
+// startInformers returns when the informers have listed their objects.
+func startInformers(client kubernetes.Interface) policyInformers {
+	factory := informers.NewSharedInformerFactory(client, 0)
+	started := policyInformers{
+		pods:       factory.Core().V1().Pods().Informer(),
+		namespaces: factory.Core().V1().Namespaces().Informer(),
+		policies:   factory.Networking().V1().NetworkPolicies().Informer(),
+	}
+
+	factory.Start(nil)
+	factory.WaitForCacheSync(nil)
+	return started
 }
