@@ -18,7 +18,10 @@ func listCommandLine(cmd *cobra.Command) []string {
 		lines = append(lines, path+" alias "+alias)
 	}
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		lines = append(lines, path+" --"+f.Name+" "+f.Value.Type())
+		// At the release, pflag had no name for the type of an address range.
+		valueType := strings.TrimSuffix(f.Value.Type(), "*netip.Prefix")
+
+		lines = append(lines, path+" --"+f.Name+" "+valueType)
 		if f.Shorthand != "" {
 			lines = append(lines, path+" -"+f.Shorthand+" is --"+f.Name)
 		}
