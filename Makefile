@@ -200,7 +200,7 @@ lint: ## gofmt, go vet, staticcheck, and the versions of shared modules.
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); echo "gofmt: the files above are not formatted"; exit 1; }
 	.ci/modules.sh
 	$(GO) vet -tags clientset $(PACKAGES)
-	cd .ci/tools && $(GO) vet ./... && $(GO) tool staticcheck ./... && $(GO) test ./testreport
+	cd .ci/tools && $(GO) vet ./... && $(GO) tool staticcheck ./... && $(GO) test ./testreport ./apicheck
 	$(GO) tool -modfile=.ci/tools/go.mod staticcheck -tags clientset $(PACKAGES)
 
 TOOLS := $(BIN)/tools/bin

@@ -4,24 +4,17 @@
 //	apicheck MODULE_DIR BASELINE          compare
 //	apicheck -write MODULE_DIR BASELINE   record the API of a release
 //
-// The baseline is gzipped export data without source positions, so the check
-// needs neither Git history nor a second build.
+// With a baseline, the check needs neither Git history nor a second build.
 package main
 
 import (
-	"bytes"
-	"compress/gzip"
-	"errors"
 	"flag"
 	"fmt"
-	"go/token"
-	"go/types"
 	"os"
 	"slices"
 	"strings"
 
 	"golang.org/x/exp/apidiff"
-	"golang.org/x/tools/go/gcexportdata"
 	"golang.org/x/tools/go/packages"
 )
 
@@ -64,27 +57,10 @@ func loadModule(dir string) (*apidiff.Module, error) {
 	return module, nil
 }
 
-func writeBaseline(module *apidiff.Module, path string) error {
-	var data bytes.Buffer
-	w := gzip.NewWriter(&data)
-	if err := errors.Join(gcexportdata.WriteBundle(w, token.NewFileSet(), module.Packages), w.Close()); err != nil {
-		return err
-	}
-	return os.WriteFile(path, data.Bytes(), 0o644)
-}
-
 func compareWithBaseline(module *apidiff.Module, path string) error {
-	data, err := os.ReadFile(path)
+	released, err := readBaseline(path)
 	if err != nil {
-		return err
-	}
-	r, err := gzip.NewReader(bytes.NewReader(data))
-	if err != nil {
-		return fmt.Errorf("read %s: %w", path, err)
-	}
-	released, err := gcexportdata.ReadBundle(r, token.NewFileSet(), map[string]*types.Package{})
-	if err != nil {
-		return fmt.Errorf("read %s: %w", path, err)
+		return fmt.Errorf("read %s: %w; if its format is outdated, run 'apicheck -write' on a checkout of the release", path, err)
 	}
 
 	var broken, added []string
