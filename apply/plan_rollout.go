@@ -133,7 +133,6 @@ func addRequests(sum map[corev1.ResourceName]*resource.Quantity, spec *corev1.Po
 		if sum[name] == nil {
 			sum[name] = resource.NewQuantity(0, q.Format)
 		}
-		q = q.DeepCopy()
 		q.Mul(n)
 		sum[name].Add(q)
 	}

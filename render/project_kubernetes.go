@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
@@ -116,7 +117,7 @@ func (r *projectReader) readLabels(n *yaml.Node, at, hint string) map[string]str
 	labels := map[string]string{}
 	r.fields(n, at, nil, func(name string, v *yaml.Node) {
 		labels[name] = r.text(v, at+"."+name)
-		if problems := append(validation.IsQualifiedName(name), validation.IsValidLabelValue(labels[name])...); len(problems) > 0 {
+		if problems := append(content.IsLabelKey(name), content.IsLabelValue(labels[name])...); len(problems) > 0 {
 			r.fail(nodePos(v), at+"."+name, "is not a valid label: "+problems[0], hint)
 		}
 	})

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -220,7 +220,7 @@ func (a *AdditivePolicies) matchStranger(p peer, isCustom bool, other stranger) 
 	}
 
 	name, namesWorkload := p.pods.RequiresExactMatch(LabelWorkload)
-	isComparable := other.workload != "" && len(other.workload) <= validation.LabelValueMaxLength
+	isComparable := other.workload != "" && len(other.workload) <= content.LabelValueMaxLength
 	isAnother := isComparable && name != other.workload
 	if namesWorkload && (isAnother || other.lacksLabels) {
 		return Deny

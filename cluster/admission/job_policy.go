@@ -5,7 +5,7 @@ import (
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/internal/indexset"
@@ -115,7 +115,7 @@ func (p *problems) validateFailurePolicy(at string, s *batchv1.JobSpec) {
 		}
 		p.limitItems(path+".onPodConditions", len(rule.OnPodConditions), maxJobRules)
 		for j, pattern := range rule.OnPodConditions {
-			p.requireName(api.IndexPath(path+".onPodConditions", j)+".type", string(pattern.Type), validation.IsQualifiedName)
+			p.requireName(api.IndexPath(path+".onPodConditions", j)+".type", string(pattern.Type), content.IsLabelKey)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -96,7 +97,7 @@ func (p *problems) validateOperator(o *api.BlueprintOperator) {
 		p.required(at+".selector", "copy the selector of the operator's Service, with ${name} for the instance's name")
 	}
 	for _, name := range slices.Sorted(maps.Keys(o.Selector)) {
-		p.check(api.FieldPath(at+".selector", name), o.Selector[name], append(validation.IsQualifiedName(name), validation.IsValidLabelValue(fill(o.Selector[name]))...))
+		p.check(api.FieldPath(at+".selector", name), o.Selector[name], append(content.IsLabelKey(name), content.IsLabelValue(fill(o.Selector[name]))...))
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 
 	"github.com/writ-dev/writ/cluster/api"
 )
@@ -71,7 +71,7 @@ func (p *problems) validateLimits(at string, l corev1.LimitRangeItem) {
 	for i, a := range order {
 		for _, name := range sortedKeys(a.list) {
 			low, path := a.list[name], api.FieldPath(at+"."+a.name, string(name))
-			p.check(path, string(name), validation.IsQualifiedName(string(name)))
+			p.check(path, string(name), content.IsLabelKey(string(name)))
 			if l.Type == corev1.LimitTypePod || l.Type == corev1.LimitTypeContainer {
 				p.validateResourceName(path, string(name))
 			}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 
 	"github.com/writ-dev/writ/cluster/api"
 )
@@ -36,8 +36,8 @@ func (p *problems) validateNode(n *corev1.Node) {
 	}
 	for i, t := range n.Spec.Taints {
 		at := api.IndexPath(".spec.taints", i)
-		p.requireName(at+".key", t.Key, validation.IsQualifiedName)
-		p.validateFormat(at+".value", t.Value, validation.IsValidLabelValue)
+		p.requireName(at+".key", t.Key, content.IsLabelKey)
+		p.validateFormat(at+".value", t.Value, content.IsLabelValue)
 		p.requireValue(at+".effect", string(t.Effect))
 		if slices.ContainsFunc(n.Spec.Taints[:i], func(o corev1.Taint) bool { return t.MatchTaint(&o) }) {
 			p.duplicate(at, t.Key)

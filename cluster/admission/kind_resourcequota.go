@@ -6,6 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -80,7 +81,7 @@ func (p *problems) validateQuotaResource(at, name string) {
 	}
 	plain := strings.TrimPrefix(name, "requests.")
 	if strings.HasPrefix(plain, corev1.ResourceHugePagesPrefix) || strings.Contains(plain, "/") {
-		p.check(at, name, validation.IsQualifiedName(name))
+		p.check(at, name, content.IsLabelKey(name))
 		return
 	}
 	known := slices.Concat(computed, counts)

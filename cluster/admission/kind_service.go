@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/util/validation"
 
@@ -155,6 +156,8 @@ func (p *problems) validateService(service *corev1.Service) {
 
 // distributions are the ways to choose among the endpoints of a Service, of which
 // PreferClose is the old name of one.
+//
+//lint:ignore SA1019 Kubernetes still accepts the old name.
 var distributions = []string{corev1.ServiceTrafficDistributionPreferSameZone, corev1.ServiceTrafficDistributionPreferSameNode, corev1.ServiceTrafficDistributionPreferClose}
 
 func (p *problems) validateServicePorts(s *corev1.ServiceSpec) {
@@ -177,7 +180,7 @@ func (p *problems) validateServicePorts(s *corev1.ServiceSpec) {
 		case t.Type == intstr.String && t.StrVal != "":
 			p.validateFormat(at+".targetPort", t.StrVal, validation.IsValidPortName)
 		}
-		p.validateOptional(at+".appProtocol", deref(port.AppProtocol), validation.IsQualifiedName)
+		p.validateOptional(at+".appProtocol", deref(port.AppProtocol), content.IsLabelKey)
 		if port.NodePort == 0 {
 			continue
 		}
@@ -195,7 +198,7 @@ func (p *problems) validateServicePorts(s *corev1.ServiceSpec) {
 func (p *problems) validateExternalAccess(s *corev1.ServiceSpec) {
 	if s.Type == corev1.ServiceTypeLoadBalancer {
 		p.forbidIf(s.HealthCheckNodePort != 0 && s.ExternalTrafficPolicy != corev1.ServiceExternalTrafficPolicyLocal, ".spec.healthCheckNodePort", "unless externalTrafficPolicy is Local")
-		p.validateOptional(".spec.loadBalancerClass", deref(s.LoadBalancerClass), validation.IsQualifiedName)
+		p.validateOptional(".spec.loadBalancerClass", deref(s.LoadBalancerClass), content.IsLabelKey)
 		return
 	}
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	storagev1 "k8s.io/api/storage/v1"
-	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -18,7 +18,7 @@ var storageClassStrategy = strategy{
 		t.init("volumeBindingMode", "Immediate")
 	},
 	validate: typed(func(p *problems, c *storagev1.StorageClass) {
-		p.requireName(".provisioner", strings.ToLower(c.Provisioner), validation.IsQualifiedName)
+		p.requireName(".provisioner", strings.ToLower(c.Provisioner), content.IsLabelKey)
 		rejectEmpty(p, ".volumeBindingMode", c.VolumeBindingMode)
 		p.oneOf(".reclaimPolicy", string(deref(c.ReclaimPolicy)), "Delete", "Retain")
 		if _, ok := c.Parameters[""]; ok {

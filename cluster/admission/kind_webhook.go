@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -89,7 +90,7 @@ func (p *problems) validateWebhookMatch(at string, w admissionv1.ValidatingWebho
 	}
 	for i, condition := range w.MatchConditions {
 		here := api.IndexPath(at+".matchConditions", i)
-		p.requireName(here+".name", condition.Name, validation.IsQualifiedName)
+		p.requireName(here+".name", condition.Name, content.IsLabelKey)
 		p.validateExpression(here+".expression", condition.Expression)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -55,7 +56,7 @@ func (p *problems) validateWorkflow(w *api.Workflow) {
 	}
 	for _, name := range sortedKeys(s.Params) {
 		at := api.FieldPath(".spec.params", name)
-		p.check(at, name, limitLength(validation.DNS1123LabelMaxLength, validation.IsCIdentifier)(name))
+		p.check(at, name, limitLength(validation.DNS1123LabelMaxLength, content.IsCIdentifier)(name))
 		if name == "JOB_COMPLETION_INDEX" || name == api.BindingRootVariable {
 			p.add(api.CodeInvalid, at, "rename the parameter", "%s is reserved: a parameter would replace the value that the cluster gives each pod", name)
 		}

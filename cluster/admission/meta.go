@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -46,7 +47,7 @@ var standardFinalizers = []string{string(corev1.FinalizerKubernetes), metav1.Fin
 
 func (p *problems) validateFinalizers(at string, names []string, plain bool) {
 	for i, name := range names {
-		p.named(api.IndexPath(at, i), name, validation.IsQualifiedName)
+		p.named(api.IndexPath(at, i), name, content.IsLabelKey)
 		if !plain && !strings.Contains(name, "/") && !slices.Contains(standardFinalizers, name) {
 			p.add(api.CodeInvalid, api.IndexPath(at, i), "add a domain, as in example.com/"+name, "%q is neither a standard finalizer nor fully qualified", name)
 		}
@@ -91,15 +92,15 @@ func (p *problems) warnHostName(name string) {
 func (p *problems) validateLabels(path string, labels map[string]string) {
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
 		at := api.FieldPath(path, key)
-		p.named(at, key, validation.IsQualifiedName)
-		p.named(at, labels[key], validation.IsValidLabelValue)
+		p.named(at, key, content.IsLabelKey)
+		p.named(at, labels[key], content.IsLabelValue)
 	}
 }
 
 func (p *problems) validateAnnotations(path string, annotations map[string]string) {
 	size := 0
 	for _, key := range slices.Sorted(maps.Keys(annotations)) {
-		p.validateFormat(api.FieldPath(path, key), strings.ToLower(key), validation.IsQualifiedName)
+		p.validateFormat(api.FieldPath(path, key), strings.ToLower(key), content.IsLabelKey)
 		size += len(key) + len(annotations[key])
 	}
 	if size > maxAnnotations {
@@ -123,7 +124,7 @@ func (p *problems) validateLabelSelector(at string, s *metav1.LabelSelector) (la
 	p.validateLabels(at+".matchLabels", s.MatchLabels)
 	for i, e := range s.MatchExpressions {
 		path := api.IndexPath(at+".matchExpressions", i)
-		p.requireName(path+".key", e.Key, validation.IsQualifiedName)
+		p.requireName(path+".key", e.Key, content.IsLabelKey)
 		switch e.Operator {
 		default:
 			p.requireEnum(path+".operator", string(e.Operator), "In", "NotIn", "Exists", "DoesNotExist")
@@ -137,7 +138,7 @@ func (p *problems) validateLabelSelector(at string, s *metav1.LabelSelector) (la
 			}
 		}
 		for j, v := range e.Values {
-			p.validateFormat(api.IndexPath(path+".values", j), v, validation.IsValidLabelValue)
+			p.validateFormat(api.IndexPath(path+".values", j), v, content.IsLabelValue)
 		}
 	}
 	sel, err := metav1.LabelSelectorAsSelector(s)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -139,7 +140,7 @@ func (p *podRules) validateFieldRef(at string, ref *corev1.ObjectFieldSelector, 
 	at, field := at+".fieldPath", ref.FieldPath
 	for _, prefix := range []string{"metadata.labels['", "metadata.annotations['"} {
 		if key, ok := strings.CutPrefix(field, prefix); ok && strings.HasSuffix(key, "']") {
-			p.check(at, field, validation.IsQualifiedName(strings.ToLower(strings.TrimSuffix(key, "']"))))
+			p.check(at, field, content.IsLabelKey(strings.ToLower(strings.TrimSuffix(key, "']"))))
 			return
 		}
 	}
@@ -194,7 +195,7 @@ func (p *problems) validateResourceName(at, name string) {
 	switch {
 	case slices.Contains(standard, name), strings.HasPrefix(name, "hugepages-"):
 	case strings.Contains(name, "/"):
-		p.validateFormat(at, name, validation.IsQualifiedName)
+		p.validateFormat(at, name, content.IsLabelKey)
 	default:
 		hint := "use " + joinOr(standard) + ", or a domain-prefixed name"
 		if near := api.Nearest(name, standard); near != "" {

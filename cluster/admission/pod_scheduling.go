@@ -2,6 +2,7 @@ package admission
 
 import (
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 
@@ -13,14 +14,14 @@ func (p *podRules) validateTolerations(at string) {
 		path := api.IndexPath(at+".tolerations", i)
 		switch {
 		case t.Key != "":
-			p.validateFormat(path+".key", t.Key, validation.IsQualifiedName)
+			p.validateFormat(path+".key", t.Key, content.IsLabelKey)
 		case t.Operator != corev1.TolerationOpExists:
 			p.add(api.CodeInvalid, path+".operator", "use Exists, or set a key", "must be Exists when there is no key")
 		}
 		if t.Operator == corev1.TolerationOpExists && t.Value != "" {
 			p.add(api.CodeInvalid, path+".value", "remove it", "must not be set with operator Exists")
 		} else {
-			p.validateFormat(path+".value", t.Value, validation.IsValidLabelValue)
+			p.validateFormat(path+".value", t.Value, content.IsLabelValue)
 		}
 		if t.TolerationSeconds != nil && t.Effect != corev1.TaintEffectNoExecute {
 			p.add(api.CodeInvalid, path+".effect", "use NoExecute", "must be NoExecute with tolerationSeconds")
@@ -40,7 +41,7 @@ func (p *podRules) validateTopologySpread(at string) {
 			p.forbidIf(c.WhenUnsatisfiable != corev1.DoNotSchedule, path+".minDomains", "unless whenUnsatisfiable is DoNotSchedule")
 			p.atLeast(path+".minDomains", int64(*c.MinDomains), 1)
 		}
-		p.requireReference(path+".topologyKey", c.TopologyKey, validation.IsQualifiedName)
+		p.requireReference(path+".topologyKey", c.TopologyKey, content.IsLabelKey)
 		p.warnDeprecatedNodeLabel(path+".topologyKey", c.TopologyKey)
 		p.validateLabelSelector(path+".labelSelector", c.LabelSelector)
 	}
@@ -85,7 +86,7 @@ func (p *problems) validateNodeSelector(at string, s *corev1.NodeSelector) {
 		p.validateNodeTerm(path, t)
 		for j, e := range t.MatchExpressions {
 			for k, v := range e.Values {
-				p.validateFormat(api.IndexPath(api.IndexPath(path+".matchExpressions", j)+".values", k), v, validation.IsValidLabelValue)
+				p.validateFormat(api.IndexPath(api.IndexPath(path+".matchExpressions", j)+".values", k), v, content.IsLabelValue)
 			}
 		}
 	}
@@ -104,7 +105,7 @@ func (p *problems) validateNodeTerm(at string, t corev1.NodeSelectorTerm) {
 	}
 	for i, e := range t.MatchExpressions {
 		path := api.IndexPath(at+".matchExpressions", i)
-		p.requireName(path+".key", e.Key, validation.IsQualifiedName)
+		p.requireName(path+".key", e.Key, content.IsLabelKey)
 		p.warnDeprecatedNodeLabel(path+".key", e.Key)
 		p.requireValue(path+".operator", string(e.Operator))
 		switch e.Operator {
@@ -126,7 +127,7 @@ func (p *problems) validateNodeTerm(at string, t corev1.NodeSelectorTerm) {
 
 func (p *podRules) validatePodTerms(at string, required []corev1.PodAffinityTerm, preferred []corev1.WeightedPodAffinityTerm) {
 	term := func(path string, t corev1.PodAffinityTerm) {
-		p.requireName(path+".topologyKey", t.TopologyKey, validation.IsQualifiedName)
+		p.requireName(path+".topologyKey", t.TopologyKey, content.IsLabelKey)
 		p.validateLabelSelector(path+".labelSelector", t.LabelSelector)
 		p.validateLabelSelector(path+".namespaceSelector", t.NamespaceSelector)
 		p.validateLabelKeys(path+".matchLabelKeys", t.MatchLabelKeys, t.LabelSelector)
@@ -148,6 +149,6 @@ func (p *podRules) validatePodTerms(at string, required []corev1.PodAffinityTerm
 func (p *problems) validateLabelKeys(at string, keys []string, selector *metav1.LabelSelector) {
 	p.forbidIf(len(keys) > 0 && selector == nil, at, "without labelSelector")
 	for i, key := range keys {
-		p.validateFormat(api.IndexPath(at, i), key, validation.IsQualifiedName)
+		p.validateFormat(api.IndexPath(at, i), key, content.IsLabelKey)
 	}
 }

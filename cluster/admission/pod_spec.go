@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -61,7 +62,7 @@ func (p *podRules) validatePodSpec(at string) {
 		}
 	}
 	for i, g := range s.ReadinessGates {
-		p.requireName(api.IndexPath(at+".readinessGates", i)+".conditionType", string(g.ConditionType), validation.IsQualifiedName)
+		p.requireName(api.IndexPath(at+".readinessGates", i)+".conditionType", string(g.ConditionType), content.IsLabelKey)
 	}
 	p.forbidIf(len(s.EphemeralContainers) > 0, at+".ephemeralContainers", "on create")
 	if s.OS != nil {

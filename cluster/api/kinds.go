@@ -120,7 +120,6 @@ var (
 	ReplicationController = Kind{Version: "v1", Kind: "ReplicationController", Resource: "replicationcontrollers", Singular: "replicationcontroller", ShortNames: []string{"rc"}, Categories: []string{"all"}, Namespaced: true, Status: true, Scale: true, New: func() runtime.Object { return new(corev1.ReplicationController) }}
 	Job                   = Kind{Group: "batch", Version: "v1", Kind: "Job", Resource: "jobs", Singular: "job", Categories: []string{"all"}, Namespaced: true, Status: true, New: func() runtime.Object { return new(batchv1.Job) }}
 	CronJob               = Kind{Group: "batch", Version: "v1", Kind: "CronJob", Resource: "cronjobs", Singular: "cronjob", ShortNames: []string{"cj"}, Categories: []string{"all"}, Namespaced: true, Status: true, New: func() runtime.Object { return new(batchv1.CronJob) }}
-	//lint:ignore SA1019 Charts and operators still use Endpoints.
 	Endpoints             = Kind{Version: "v1", Kind: "Endpoints", Resource: "endpoints", Singular: "endpoints", ShortNames: []string{"ep"}, Namespaced: true, New: func() runtime.Object { return new(corev1.Endpoints) }}
 	EndpointSlice         = Kind{Group: "discovery.k8s.io", Version: "v1", Kind: "EndpointSlice", Resource: "endpointslices", Singular: "endpointslice", Namespaced: true, New: func() runtime.Object { return new(discoveryv1.EndpointSlice) }}
 	Lease                 = Kind{Group: "coordination.k8s.io", Version: "v1", Kind: "Lease", Resource: "leases", Singular: "lease", Namespaced: true, New: func() runtime.Object { return new(coordinationv1.Lease) }}

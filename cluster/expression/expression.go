@@ -19,10 +19,10 @@ import (
 	"sync"
 
 	"cel.dev/cel-go/cel"
+	"cel.dev/cel-go/common/cost"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/ext"
-	"cel.dev/cel-go/interpreter"
 	apiservercel "k8s.io/apiserver/pkg/cel"
 	"k8s.io/apiserver/pkg/cel/library"
 )
@@ -114,7 +114,7 @@ func Compile(text string, o Options) (*Program, error) {
 		o.Cost = DefaultCost
 	}
 	program, err := env.Program(ast, cel.EvalOptions(cel.OptOptimize, cel.OptTrackCost), cel.CostLimit(o.Cost),
-		cel.CostTracking(&library.CostEstimator{}), cel.CostTrackerOptions(interpreter.PresenceTestHasCost(false)),
+		cel.CostTracking(&library.CostEstimator{}), cel.CostTrackerOptions(cost.TrackerPresenceTestHasCost(false)),
 		cel.InterruptCheckFrequency(interruptEvery))
 	if err != nil {
 		return nil, Errors{{Line: 1, Column: 1, Message: err.Error()}}

@@ -24,7 +24,7 @@ func Open(q *corev1.ResourceQuota, used corev1.ResourceList) *Account {
 	}
 	for name, n := range used {
 		if _, limited := q.Spec.Hard[name]; limited {
-			a.used[name] = n.DeepCopy()
+			a.used[name] = n
 		}
 	}
 	return a
@@ -36,7 +36,7 @@ func (a *Account) Add(take corev1.ResourceList) { add(a.used, take) }
 // Free gives back what was taken before and is no more.
 func (a *Account) Free(was, now corev1.ResourceList) {
 	for name, n := range difference(was, now) {
-		left := a.used[name].DeepCopy()
+		left := a.used[name]
 		left.Sub(n)
 		if left.Sign() < 0 {
 			left = *resource.NewQuantity(0, resource.DecimalSI)
@@ -51,7 +51,7 @@ func (a *Account) Charge(was, now corev1.ResourceList) error {
 	more := difference(now, was)
 	var over []corev1.ResourceName
 	for name, n := range more {
-		sum, hard := a.used[name].DeepCopy(), a.quota.Spec.Hard[name]
+		sum, hard := a.used[name], a.quota.Spec.Hard[name]
 		if sum.Add(n); sum.Cmp(hard) > 0 {
 			over = append(over, name)
 		}
@@ -74,9 +74,9 @@ func (a *Account) Status() corev1.ResourceQuotaStatus {
 func difference(a, b corev1.ResourceList) corev1.ResourceList {
 	out := corev1.ResourceList{}
 	for name, n := range a {
-		d := n.DeepCopy()
-		if d.Sub(b[name]); d.Sign() > 0 {
-			out[name] = d
+		n.Sub(b[name])
+		if n.Sign() > 0 {
+			out[name] = n
 		}
 	}
 	return out

@@ -66,10 +66,10 @@ func usage(k api.Kind, o object.Object) corev1.ResourceList {
 	case api.PersistentVolumeClaim.Kind:
 		count(k.Resource, 1)
 		if c, err := api.Decode[corev1.PersistentVolumeClaim](o); err == nil {
-			out[corev1.ResourceRequestsStorage] = c.Spec.Resources.Requests.Storage().DeepCopy()
+			out[corev1.ResourceRequestsStorage] = *c.Spec.Resources.Requests.Storage()
 			if class := c.Spec.StorageClassName; class != nil {
 				count(*class+volume.QuotaClassInfix+k.Resource, 1)
-				out[corev1.ResourceName(*class+volume.QuotaClassInfix)+corev1.ResourceRequestsStorage] = c.Spec.Resources.Requests.Storage().DeepCopy()
+				out[corev1.ResourceName(*class+volume.QuotaClassInfix)+corev1.ResourceRequestsStorage] = *c.Spec.Resources.Requests.Storage()
 			}
 		}
 	default:
@@ -104,7 +104,7 @@ func podResources(s *corev1.PodSpec) (requests, limits corev1.ResourceList) {
 
 func add(to, what corev1.ResourceList) {
 	for name, q := range what {
-		sum := to[name].DeepCopy()
+		sum := to[name]
 		sum.Add(q)
 		to[name] = sum
 	}

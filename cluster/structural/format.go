@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/kube-openapi/pkg/validation/strfmt"
@@ -46,8 +47,8 @@ var builtinFormats = map[string]func(string) string{
 	"k8s-short-name":                    complaints(validation.IsDNS1123Label),
 	"k8s-long-name":                     complaints(validation.IsDNS1123Subdomain),
 	"k8s-long-name-caseless":            complaints(func(s string) []string { return validation.IsDNS1123Subdomain(strings.ToLower(s)) }),
-	"k8s-label-key":                     complaints(validation.IsQualifiedName),
-	"k8s-label-value":                   complaints(validation.IsValidLabelValue),
+	"k8s-label-key":                     complaints(content.IsLabelKey),
+	"k8s-label-value":                   complaints(content.IsLabelValue),
 	"k8s-uuid":                          matching(`^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$`, "a UUID in lower case"),
 	"k8s-path-segment-name":             complaints(pathSegment),
 	"k8s-prefixed-label-key":            complaints(prefixedKey),
@@ -96,7 +97,7 @@ func prefixedKey(s string) []string {
 	if !strings.Contains(s, "/") {
 		return []string{"must have a prefix, such as example.com/name"}
 	}
-	return validation.IsQualifiedName(s)
+	return content.IsLabelKey(s)
 }
 
 func poolName(s string) []string {

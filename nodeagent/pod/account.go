@@ -42,6 +42,7 @@ type token struct {
 }
 
 func (w *Worker) accountName() string {
+	//lint:ignore SA1019 Kubernetes still accepts the old field.
 	return cmp.Or(w.pod.Spec.ServiceAccountName, w.pod.Spec.DeprecatedServiceAccount, defaultAccount)
 }
 

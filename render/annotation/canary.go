@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/yaml"
 
 	"github.com/writ-dev/writ/cluster/alerting"
@@ -65,7 +65,7 @@ func ValidateCanary(c api.Canary) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Checks)) {
 		switch check := c.Checks[name]; {
-		case name == "" || len(validation.IsValidLabelValue(name)) > 0:
+		case name == "" || len(content.IsLabelValue(name)) > 0:
 			return fmt.Errorf("canary.checks: the name %q must be up to 63 letters, digits, '-', '_' and '.'", name)
 		case check.Min == nil && check.Max == nil:
 			return fmt.Errorf("canary.checks.%s needs min or max", name)

@@ -54,6 +54,7 @@ func phaseRank(p *corev1.Pod) int {
 	switch p.Status.Phase {
 	case corev1.PodRunning:
 		return 2
+	//lint:ignore SA1019 A client can still set this phase.
 	case corev1.PodUnknown:
 		return 1
 	}

@@ -10,9 +10,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/uuid"
-	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
@@ -72,7 +72,7 @@ func (t Volumes) createKeptClaim(ctx context.Context, v *corev1.PersistentVolume
 			Resources: corev1.VolumeResourceRequirements{Requests: kept.Spec.Capacity},
 		},
 	}
-	if volume.IsNamedAfterInstance(old) && len(name) <= validation.LabelValueMaxLength {
+	if volume.IsNamedAfterInstance(old) && len(name) <= content.LabelValueMaxLength {
 		claim.Labels = maps.Clone(old.Labels)
 		claim.Labels[volume.InstanceLabel] = name
 	}

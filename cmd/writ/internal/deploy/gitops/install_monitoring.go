@@ -7,8 +7,8 @@ import (
 	"maps"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
@@ -54,7 +54,7 @@ func (m Monitoring) validate(hasController bool) error {
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(m.Labels)) {
-		problems := append(validation.IsQualifiedName(name), validation.IsValidLabelValue(m.Labels[name])...)
+		problems := append(content.IsLabelKey(name), content.IsLabelValue(m.Labels[name])...)
 		if len(problems) > 0 {
 			return terminal.Usagef("--prometheus-label %q: %s", name, problems[0])
 		}
