@@ -17,7 +17,7 @@ env:
   STAGING: staging
   PRODUCTION: prod
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: c8e3246d66482eacac361e36b67ded5598b9468a
+  WRIT_VERSION: fcb5a85e74e9e6bb08ca3493d7d463532449687f
 defaults:
   run: {shell: bash}
 jobs:

@@ -12,7 +12,7 @@
     CONFIG: config
     STAGING: staging
     PRODUCTION: prod
-    WRIT_VERSION: c8e3246d66482eacac361e36b67ded5598b9468a # a tag or commit
+    WRIT_VERSION: fcb5a85e74e9e6bb08ca3493d7d463532449687f # a tag or commit
     # The login for the registry of writ.yaml. The job's own token may push to the project's registry.
     REGISTRY: $CI_REGISTRY
     REGISTRY_USER: $CI_REGISTRY_USER
