@@ -239,11 +239,15 @@ $(BIN)/docker-registry:
 templates: $(PINNED) $(TOOLS)/helm $(BIN)/docker-registry ## Run the CI templates, from a review to production (needs Debian, micromamba, jq and Buildah).
 	$(call runSuites,templates) -count=1 -timeout $(if $(WRIT_FULL),2h,20m)
 
+# Renovate fails on any other Node.js than 24.
+$(BIN)/renovate-node/bin/node:
+	micromamba create -y -q -p $(BIN)/renovate-node -c conda-forge 'nodejs=24'
+
 $(BIN)/renovate/node_modules:
 	npm install --silent --no-save --ignore-scripts --prefix $(@D) renovate@44.121.2
 
 .PHONY: renovate
-renovate: $(BIN)/renovate/node_modules ## Check examples/renovate with Renovate's validator and extraction (needs npm and Node.js 26).
+renovate: $(BIN)/renovate/node_modules $(BIN)/renovate-node/bin/node ## Check examples/renovate with Renovate's validator and extraction (needs npm and micromamba).
 	$(call runSuites,renovate) -count=1 -timeout 10m
 
 # The tests run the real kubectl: the one on PATH when it is 1.32 or newer,

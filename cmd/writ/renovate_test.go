@@ -25,7 +25,7 @@ import (
 func runRenovate(t *testing.T, dir, program string, args ...string) ([]byte, error) {
 	t.Helper()
 	testenv.RequireSuite(t, "renovate")
-	testenv.RequireProgram(t, "node")
+	node := testenv.RequireInstalled(t, "renovate-node/bin/node")
 	programs := testenv.RequireInstalled(t, "renovate/node_modules/.bin")
 
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -35,10 +35,11 @@ func runRenovate(t *testing.T, dir, program string, args ...string) ([]byte, err
 	defer proxy.Close()
 
 	home := t.TempDir()
+	searchPath := filepath.Dir(node) + string(os.PathListSeparator) + os.Getenv("PATH")
 	cmd := exec.CommandContext(t.Context(), filepath.Join(programs, program), args...)
 	cmd.Dir = dir
 	cmd.Env = []string{
-		"PATH=" + os.Getenv("PATH"), "HOME=" + home, "TMPDIR=" + home, "HTTP_PROXY=" + proxy.URL, "HTTPS_PROXY=" + proxy.URL,
+		"PATH=" + searchPath, "HOME=" + home, "TMPDIR=" + home, "HTTP_PROXY=" + proxy.URL, "HTTPS_PROXY=" + proxy.URL,
 		"LOG_FORMAT=json", "RENOVATE_X_IGNORE_RE2=true", // make installs no native modules
 	}
 	return cmd.CombinedOutput()
