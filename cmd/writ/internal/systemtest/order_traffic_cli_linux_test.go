@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/changes"
 )
 
@@ -116,15 +117,28 @@ func chooseTimeout(p changes.Project) time.Duration {
 // computePlan runs a command that saves a plan, and shows that plan to the judge.
 func (r *trafficRun) computePlan(args ...string) (*apply.Plan, error) {
 	path := r.project + "-plan.json"
-	printed, err := r.runWrit(r.t.Context(), slices.Concat(args, r.listPlanFlags(), []string{"--out=" + path})...)
-	r.transcript.Write(printed)
-	if err != nil {
+	if err := r.runPlan(slices.Concat(args, r.listPlanFlags(), []string{"--out=" + path})); err != nil {
 		return nil, fmt.Errorf("the plan fails: %w", err)
 	}
 
 	text, err := os.ReadFile(path)
 	must(r.t, err)
 	return r.judgePlan(text), nil
+}
+
+// runPlan tries again if the error says so. A commit can bring an instance back while its pod still stops.
+func (r *trafficRun) runPlan(args []string) error {
+	for deadline := time.Now().Add(workingTimeout); ; time.Sleep(time.Second) {
+		start := r.transcript.Len()
+		printed, err := r.runWrit(r.t.Context(), args...)
+		r.transcript.Write(printed)
+
+		isEarly := err != nil && strings.Contains(r.transcript.String()[start:], api.HintBeingDeleted)
+		if !isEarly || time.Now().After(deadline) {
+			return err
+		}
+		r.t.Log("the plan waits for an object that is being deleted")
+	}
 }
 
 // runApply also judges the plan that the command made for itself, unless it was killed before it printed one.
