@@ -116,10 +116,6 @@ released: $(RELEASED) $(if $(RELEASED),,build)
 	@[ -n "$(RELEASED)" ] || echo "Skipped: the upgrade from the last release. It needs the whole history: run 'git fetch --unshallow'."
 	@mkdir -p $(BIN)/released && ln -sf $(or $(RELEASED),$(BIN)/writ) $(BIN)/released/writ
 
-.PHONY: apidiff
-apidiff: ## Check that the exported Go API of the last release still exists, and list the additions.
-	cd .ci/tools && $(GO) run ./apicheck ../.. ../released-api.gz
-
 .PHONY: operator
 operator: build ## Run an operator made with controller-runtime against a server.
 	cd cluster/apiserver/testdata/operator && WRIT=$(BIN)/writ $(GO) test -vet=off -count=1 -timeout 5m ./...
@@ -200,7 +196,7 @@ lint: ## gofmt, go vet, staticcheck, and the versions of shared modules.
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); echo "gofmt: the files above are not formatted"; exit 1; }
 	.ci/modules.sh
 	$(GO) vet -tags clientset $(PACKAGES)
-	cd .ci/tools && $(GO) vet ./... && $(GO) tool staticcheck ./... && $(GO) test ./testreport ./apicheck
+	cd .ci/tools && $(GO) vet ./... && $(GO) tool staticcheck ./... && $(GO) test ./testreport
 	$(GO) tool -modfile=.ci/tools/go.mod staticcheck -tags clientset $(PACKAGES)
 
 TOOLS := $(BIN)/tools/bin

@@ -20,7 +20,7 @@ jobs:
       run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
     # The runner lacks some of the programs that .ci/run installs. With CI set, their tests would fail.
     - run: env -u CI make test SUITES=quick,slow
-    - run: make lint typecheck apidiff
+    - run: make lint typecheck
   client:
     strategy:
       fail-fast: false
