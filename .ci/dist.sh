@@ -24,7 +24,7 @@ for platform in "$@"; do
 	CGO_ENABLED=0 GOOS=$os GOARCH=$arch "$work/notices" cmd/writ >"$work/THIRD_PARTY_NOTICES"
 	name=writ-$version-$os-$arch
 	git archive --format="$format" --prefix="$name/" --add-file="$work/$binary" --add-file="$work/THIRD_PARTY_NOTICES" \
-		-o "$out/$name.$format" HEAD LICENSE README.md docs
+		-o "$out/$name.$format" HEAD LICENSE README.md CHANGELOG.md docs
 	if command -v apt-get >/dev/null && [ "$platform" = "linux/$(dpkg --print-architecture)" ]; then
 		.ci/image.sh "$work/$binary" "writ:$version" "$out/$name.image.tar" LICENSE "$work/THIRD_PARTY_NOTICES"
 	elif [ "$os" = linux ]; then

@@ -16,6 +16,7 @@ import (
 	"unicode"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/writ-dev/writ/nodeagent/testenv"
 )
@@ -65,7 +66,7 @@ func readManual(t *testing.T) map[string]string {
 	}
 
 	for _, name := range []string{
-		"README.md", "CONTRIBUTING.md", ".github/SECURITY.md", ".ci/RELEASING.md",
+		"README.md", "CHANGELOG.md", "CONTRIBUTING.md", ".github/SECURITY.md", ".ci/RELEASING.md",
 		"cmd/writ/internal/systemtest/README.md", "nodeagent/network/TESTING.md",
 	} {
 		files = append(files, filepath.Join(repository, name))
@@ -106,6 +107,18 @@ func checkInvocation(root *cobra.Command, line string) error {
 	return nil
 }
 
+// listCommandLine returns one line for each command and each of its flags.
+func listCommandLine(cmd *cobra.Command) []string {
+	lines := []string{cmd.CommandPath()}
+	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		lines = append(lines, cmd.CommandPath()+" --"+f.Name)
+	})
+	for _, sub := range cmd.Commands() {
+		lines = append(lines, listCommandLine(sub)...)
+	}
+	return lines
+}
+
 func TestManualNamesRealCommands(t *testing.T) {
 	root := new(app).root()
 	root.InitDefaultCompletionCmd()
@@ -114,8 +127,12 @@ func TestManualNamesRealCommands(t *testing.T) {
 			t.Errorf("writ %s passes the check", wrong)
 		}
 	}
-	all := strings.Join(listCommandLine(root), " \n")
+	all := strings.Join(listCommandLine(root), " \n") + " \n"
 	for file, text := range readManual(t) {
+		if filepath.Base(file) == "CHANGELOG.md" {
+			continue // it names the commands and flags that were removed
+		}
+
 		var lines []string
 		for _, m := range invocation.FindAllStringSubmatch(text, -1) {
 			lines = append(lines, m[1])
