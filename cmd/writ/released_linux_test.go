@@ -46,3 +46,18 @@ func TestReleasedCertificates(t *testing.T) {
 
 	testscript.Run(t, releasedScripts(t, nil, "certificates"))
 }
+
+// TestReleasedUp has its own network, because the fixture has stored the ports of its URLs.
+func TestReleasedUp(t *testing.T) {
+	testenv.RequireSuite(t, "slow")
+	t.Parallel()
+	if !harness.EnterIsolatedNetwork(t) {
+		return
+	}
+
+	lo, err := netlink.LinkByName("lo")
+	must(t, err)
+	must(t, netlink.LinkSetUp(lo))
+
+	testscript.Run(t, releasedScripts(t, nil, "up"))
+}

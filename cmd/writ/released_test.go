@@ -33,13 +33,24 @@ func releasedScripts(t *testing.T, env map[string]string, names ...string) tests
 func TestReleasedBackup(t *testing.T) {
 	testenv.RequireSuite(t, "slow")
 	t.Parallel()
-	testscript.Run(t, releasedScripts(t, nil, "backup", "backup_volumes", "backup_s3", "images"))
+	testscript.Run(t, releasedScripts(t, nil, "backup", "backup_volumes", "backup_s3", "backup_markers", "images"))
 }
 
 func TestReleasedLogins(t *testing.T) {
 	testenv.RequireSuite(t, "slow")
 	t.Parallel()
 	testscript.Run(t, releasedScripts(t, nil, "logins"))
+}
+
+// TestReleasedProjects continues with the projects of release 156237c7. Each script describes its
+// part of the fixture. Those that need what the release applied restore a server of their own from
+// releases.backup. That cluster had no nodes, so the status of pods was set through the API.
+func TestReleasedProjects(t *testing.T) {
+	testenv.RequireSuite(t, "slow")
+	t.Parallel()
+
+	env := map[string]string{"TARGET": "writ"}
+	testscript.Run(t, releasedScripts(t, env, "unchanged", "init", "pins", "named_instances", "outcomes", "backup_schedules"))
 }
 
 var recordScripts = []string{"record_rollback", "record_prune"}
