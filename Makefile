@@ -30,7 +30,7 @@ up: ## Run the guestbook until Ctrl-C.
 #   TIMES=1             prints the slowest packages and tests, and the time spent building.
 #   VERBOSE=1           prints the logs of passed tests too.
 export WRIT_BIN := $(BIN)
-RELEASE ?= 558b6727
+RELEASE ?= 156237c7
 
 # The longest packages start first, so that they do not end alone.
 ORDERED_PACKAGES = $(if $(filter ./...,$(PACKAGES)),./cmd/writ $(SYSTEMTEST) ./cluster/apiserver ./nodeagent) $(PACKAGES)

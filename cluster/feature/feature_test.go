@@ -114,16 +114,11 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// derivedFields need no feature of their own, because only Writ writes them.
-var derivedFields = []string{
-	"Grant spec.headless",           // follows from stable-address
-	"Grant spec.public",             // follows from any-public-host
-	"Grant spec.external.allPorts",  // follows from all-external-ports
-	"Source status.pins",            // only informs
-	"Source status.rollout.created", // refusing a status would stop a sync halfway
-	"ServiceInstance status",        // follows from service-instances
-}
+// derivedFields lists, as "Kind path", the fields added since the last release that need no
+// feature of their own, because only Writ writes them.
+var derivedFields = []string{}
 
+// The file has the fields of each type at the released commit 156237c7.
 func TestTableHasEveryNewField(t *testing.T) {
 	released, err := os.ReadFile("testdata/released-fields.txt")
 	if err != nil {
@@ -153,7 +148,8 @@ func TestTableHasEveryNewField(t *testing.T) {
 	}
 }
 
-// checkFields requires that each field is known as "Kind path", which covers all below it, or as "Type.name".
+// checkFields requires that each field is released, as "Type.name", or else known as "Kind path",
+// which covers all below it.
 func checkFields(t *testing.T, known map[string]bool, typ reflect.Type, prefix string) {
 	for typ.Kind() == reflect.Pointer || typ.Kind() == reflect.Slice || typ.Kind() == reflect.Map {
 		typ = typ.Elem()
@@ -168,9 +164,10 @@ func checkFields(t *testing.T, known map[string]bool, typ reflect.Type, prefix s
 		switch {
 		case f.Anonymous && name == "":
 			checkFields(t, known, f.Type, prefix)
-		case name == "metadata", name == "-", known[prefix+name]:
+		case name == "metadata", name == "-":
 		case known[typ.Name()+"."+name]:
 			checkFields(t, known, f.Type, prefix+name+".")
+		case known[prefix+name]:
 		default:
 			t.Errorf("an older server lacks the field %s%s; add it to a feature in the table", prefix, name)
 		}

@@ -17,7 +17,7 @@ env:
   STAGING: staging
   PRODUCTION: prod
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: fcb5a85e74e9e6bb08ca3493d7d463532449687f
+  WRIT_VERSION: 156237c795dd131596d1067e1588315848cae9ec
 defaults:
   run: {shell: bash}
 jobs:

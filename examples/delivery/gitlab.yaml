@@ -12,7 +12,7 @@
     CONFIG: config
     STAGING: staging
     PRODUCTION: prod
-    WRIT_VERSION: fcb5a85e74e9e6bb08ca3493d7d463532449687f # a tag or commit
+    WRIT_VERSION: 156237c795dd131596d1067e1588315848cae9ec # a tag or commit
     # The login for the registry of writ.yaml. The job's own token may push to the project's registry.
     REGISTRY: $CI_REGISTRY
     REGISTRY_USER: $CI_REGISTRY_USER

@@ -22,7 +22,7 @@ permissions:
 env:
   CONFIG: config
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: fcb5a85e74e9e6bb08ca3493d7d463532449687f
+  WRIT_VERSION: 156237c795dd131596d1067e1588315848cae9ec
   PREVIEW_ENV: ${{ vars.PREVIEW_ENV }}
 # The runs of one pull request share its comment and its copy. With previews, a run is not
 # interrupted, and the newest one waits for it.

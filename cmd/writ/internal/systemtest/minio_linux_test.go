@@ -77,8 +77,7 @@ func TestBackupToLockedMinIO(t *testing.T) {
 		}
 	}
 
-	// The last release may take its settings only from variables.
-	l.run("env AWS_ENDPOINT_URL=" + minioEndpoint + " AWS_REGION=lab-1 AWS_ACCESS_KEY_ID=tester AWS_SECRET_ACCESS_KEY=hunter2hunter2 " + released + backup)
+	l.run(released + backup)
 	expectRestore("-000001-")
 	storedBefore, deletedBefore := l.listLockedVersions()
 

@@ -96,7 +96,7 @@ func TestShopOnThreeMachines(t *testing.T) {
 	// The databases stay on n1, and the rest is spread over n2 and n3.
 	m.startServerOn("n1", "released/writ")
 	m.join("n1", "released/writ")
-	m.runOnPath(m.copyShopWithoutEdition(), "released/writ", "apply", "-y", "--timeout=7m")
+	m.runOnPath(harness.FindSource("examples/shop"), "released/writ", "apply", "-y", "--timeout=7m")
 	m.join("n2", "released/writ")
 	m.join("n3", "released/writ")
 	load, stop := startOrderLoad(t, addresses, nil)
@@ -204,20 +204,6 @@ func (m *machines) upgradeRelease(load *orderLoad) {
 		m.t.Fatalf("the upgrade changed the containers from %s to %s", before, after)
 	}
 	m.expectRows(load.listAcknowledged(), "the upgrade")
-}
-
-// copyShopWithoutEdition returns the shop as a project that the last release accepts.
-func (m *machines) copyShopWithoutEdition() string {
-	project := filepath.Join(m.dir, "earlier/examples/shop")
-	must(m.t, os.CopyFS(project, os.DirFS(harness.FindSource("examples/shop"))))
-	m.runOnPath(harness.FindSource("go.mod"), "cp", "--target-directory=earlier")
-	m.runOnPath(harness.FindSource("go.sum"), "cp", "--target-directory=earlier")
-
-	m.run("sed -i /^edition:/d earlier/examples/shop/writ.yaml")
-
-	// The release has only dedicated instances, so the upgrade gives them their names.
-	m.run(`sed -i /#Instance/d;s/use:.orders/class:"postgres"/;s/use:.views/class:"redis"/ earlier/examples/shop/shop.cue`)
-	return project
 }
 
 // spreadStateless applies the current classes, and gives n2 and n3 a pod of web and of api each.

@@ -1,6 +1,7 @@
 package systemtest
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -21,7 +22,11 @@ import (
 )
 
 // releasedFeatures are the features that the last release has.
-var releasedFeatures = []string{"ingress-protection", "dependency-variables", "logins"}
+var releasedFeatures = []string{
+	"all-external-ports", "any-public-host", "any-service-port", "blueprint-placeholders", "class-tools",
+	"class-versions", "dependency-variables", "edition-2027", "ingress-protection", "logins",
+	"protect-availability", "release-renames", "service-instances", "stable-address", "tasks",
+}
 
 // upgradeLab has three servers and the agent of node n1, all in the test's own network.
 type upgradeLab struct {
@@ -53,7 +58,6 @@ func TestRollingUpgrade(t *testing.T) {
 	u.await(`3 of 3 voters`, "writ status")
 	u.restartAgent(released)
 	u.tryFeatures("the leading server runs an older release", "the leading server runs an older release")
-	u.expectTaskRefused()
 
 	u.startMember(1, "writ")
 	u.startMember(2, "writ")
@@ -65,11 +69,15 @@ func TestRollingUpgrade(t *testing.T) {
 
 	// A server that is down counts with its last report.
 	u.killMember(0)
-	u.await(regexp.QuoteMeta(`"tasks":{"servers":["`+formatMemberAddress(0)), "kubectl get --raw "+api.PathFeatures)
+	u.awaitGaps(api.FeatureGap{Servers: []string{formatMemberAddress(0)}, Nodes: []string{"n1"}})
 
 	u.startMember(0, "writ")
 	u.tryFeatures("", "an older agent runs on node n1")
-	u.await(`does not enforce these features: any-public-host`, "writ status")
+	for _, f := range feature.List() {
+		if f.NeedsAgents && !slices.Contains(releasedFeatures, f.Name) {
+			u.await(`does not enforce these features: .*`+f.Name, "writ status")
+		}
+	}
 
 	u.restartAgent("writ")
 	u.tryFeatures("", "")
@@ -77,10 +85,30 @@ func TestRollingUpgrade(t *testing.T) {
 	// Neither a dead leader nor a dead node blocks a feature that it had.
 	stopProcess(u.agent, syscall.SIGKILL)
 	u.killMember(u.findLeader())
-	u.await(`"stable-address":\{\}`, "kubectl get --raw "+api.PathFeatures)
+	u.awaitGaps(api.FeatureGap{})
 
 	u.restartAgent(released)
-	u.await(`"stable-address":\{"nodes":\["n1"\]\}`, "kubectl get --raw "+api.PathFeatures)
+	u.awaitGaps(api.FeatureGap{Nodes: []string{"n1"}})
+}
+
+// awaitGaps waits until the cluster reports that the members which run the last release lack
+// the features added since, and that no member lacks any other feature.
+func (u *upgradeLab) awaitGaps(outdated api.FeatureGap) {
+	want := api.FeatureSupport{Features: map[string]api.FeatureGap{}}
+	for _, f := range feature.List() {
+		switch {
+		case slices.Contains(releasedFeatures, f.Name):
+			want.Features[f.Name] = api.FeatureGap{}
+		case f.NeedsAgents:
+			want.Features[f.Name] = outdated
+		default:
+			want.Features[f.Name] = api.FeatureGap{Servers: outdated.Servers}
+		}
+	}
+
+	text, err := json.Marshal(want.Features)
+	must(u.t, err)
+	u.await(regexp.QuoteMeta(string(text)), "kubectl get --raw "+api.PathFeatures)
 }
 
 func newUpgradeLab(t *testing.T) *upgradeLab {
@@ -213,12 +241,4 @@ func (u *upgradeLab) writeProject(sample, dir, name string) (exists bool) {
 		}
 	}
 	return exists
-}
-
-// expectTaskRefused checks the one command that uses a feature without a plan.
-func (u *upgradeLab) expectTaskRefused() {
-	out, err := u.try(machine{}, "writ", "exec", "--new", "deployment/logins-1", "--", "true")
-	if err == nil || !strings.Contains(out, "(feature tasks)") {
-		u.t.Errorf("writ exec --new: got %v:\n%s", err, out)
-	}
 }
