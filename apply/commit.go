@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/apply/secret"
@@ -31,10 +32,10 @@ type CommitOptions struct {
 	// Server is the cluster's URL. If the cluster's identity is unknown, Server is
 	// compared with [Plan.Server] instead, provided that both are set.
 	Server string
-	// Consent limits deletions and replacements. Nil is equivalent to the zero Consent.
-	Consent *Consent
-	// AllowDeletes, if nonzero, is used in place of a nil [Consent.MaxDeletes].
-	AllowDeletes int
+	// Accept lists the names of the plan's risks that have the user's consent. See [Risk].
+	Accept []string
+	// Command, if set, is the command line that a refusal of risks tells the user to repeat.
+	Command string
 	// KeepRevisions is the number of revisions to keep in the history. Zero means 10.
 	KeepRevisions int
 	// Patience is how long to keep trying to learn the outcome of a commit whose
@@ -58,7 +59,7 @@ type Result struct {
 // stages is one transaction. To wait for readiness and prune afterwards, use a [Run].
 //
 // Apply returns a [*StaleError] if the plan's objects have changed since it was
-// computed, and a [diag.List] if the plan has conflicts, needs more [Consent] or was
+// computed, and a [diag.List] if the plan has conflicts, has a [Risk] without consent or was
 // computed for another cluster or bundle.
 //
 // A plan with hooks, waves or canaries is applied stage by stage; see [HookError],
@@ -91,7 +92,7 @@ func (p *Plan) validate(ctx context.Context, c api.Client, o CommitOptions) erro
 	if err := p.refused(); err != nil {
 		return err
 	}
-	if err := p.CheckConsent(o.mergeConsent()); err != nil {
+	if err := p.checkConsent(o); err != nil {
 		return err
 	}
 	return p.checkCluster(ctx, c, o.Server)
@@ -287,9 +288,8 @@ func (cm *commit) object(ctx context.Context, o ObjectPlan, doc render.Document)
 			return err
 		}
 	}
-	// A plan file could misstate the live object.
-	if errs := o.checkProtection(live, cm.options.mergeConsent()); len(errs) > 0 {
-		return errs
+	if marker := protect.FindKeepMarker(live); marker != "" && o.Action == Delete { // a plan file could misstate that
+		return diag.List{{Code: "DELETES", Object: o.Key.String(), Message: "is marked " + marker + ", but the plan deletes it; nothing was applied", Hint: "plan again"}}
 	}
 	it := &item{ObjectPlan: o, kind: kind, live: live, origin: doc.Origin}
 	if err := cm.restoreDocument(ctx, it, doc.Object); err != nil {

@@ -27,10 +27,7 @@ func (cm *commit) verify(ctx context.Context) error {
 	if !cm.plan.fromFile {
 		return nil
 	}
-	if err := cm.checkDataLoss(); err != nil {
-		return err
-	}
-	if err := cm.checkListedInterruptions(); err != nil {
+	if err := cm.copyProtectedPlan().checkConsent(cm.options); err != nil {
 		return err
 	}
 
@@ -64,10 +61,7 @@ func (cm *commit) verify(ctx context.Context) error {
 	if err := cm.verifyAccess(ctx); err != nil {
 		return err
 	}
-	if err := cm.checkUnlistedInterruptions(ctx, res.Provisioned); err != nil {
-		return err
-	}
-	if err := cm.checkUnlistedData(ctx); err != nil {
+	if err := cm.verifyRisks(ctx, res.Provisioned); err != nil {
 		return err
 	}
 	return cm.verifyRecord()

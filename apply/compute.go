@@ -59,9 +59,11 @@ type Options struct {
 	// set a different value, which is otherwise a [Conflict]. "all" matches every
 	// field.
 	ForceFields []string
-	// AllowReplace has the same meaning as [Consent.Replace], but is stored in the
-	// plan.
-	AllowReplace []string
+	// KeepData keeps every object with which the plan would delete data, as it keeps claims.
+	KeepData bool
+	// PruneClaims deletes the claims and volumes that are no longer in the bundle, which
+	// are otherwise kept.
+	PruneClaims bool
 	// KeepRevisions is the [CommitOptions.KeepRevisions] that the plan will be applied
 	// with.
 	KeepRevisions int
@@ -110,6 +112,8 @@ type Options struct {
 	// keep and orphan are objects that the bundle lacks and that are not deleted.
 	// Those in keep stay in the release.
 	keep, orphan []object.Key
+	// restarted are the workloads whose pods are replaced anyway, so that they get new defaults.
+	restarted []object.Key
 	// repairs is the revision of ComputeRepair.
 	repairs int64
 	// completes says that Rollback is the current revision, for ComputeRemainder.
@@ -147,12 +151,24 @@ func Compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 	var err error
 	for range attempts {
 		var plan *Plan
-		if plan, err = compute(ctx, c, b, o); err == nil {
-			plan.bundle = b
+		plan, err = compute(ctx, c, b, o)
+		if due, isDue := errors.AsType[defaultsDueError](err); isDue {
+			o.restarted = slices.Concat(o.restarted, due)
+			continue
 		}
-		if !errors.Is(err, errMoved) {
-			return plan, err
+		if errors.Is(err, errMoved) {
+			continue
 		}
+		if err != nil {
+			return nil, err
+		}
+
+		if holders := plan.listDeletedHolders(); o.KeepData && len(holders) > 0 {
+			o.keep = slices.Concat(o.keep, holders)
+			continue
+		}
+		plan.bundle = b
+		return plan, nil
 	}
 	return nil, fmt.Errorf("plan, after %d attempts: %w", attempts, err)
 }
@@ -180,6 +196,12 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 	if b, err = kinds.place(ctx, b, o.Namespace, o.Target); err != nil {
 		return nil, err
 	}
+	if o.Rollback == 0 && o.repairs == 0 { // a revision is restored as it was
+		if b, err = b.WithDefaults(); err != nil {
+			return nil, err
+		}
+	}
+
 	p := newPlanner(c, kinds, b, o)
 	p.release, p.given, p.warnings = r, given, r.Warnings
 	p.openFacts(ctx, p.findStatedFacts())
@@ -267,6 +289,9 @@ func (p *planner) planRevision(ctx context.Context) error {
 	}
 	if err := p.planOrder(ctx); err != nil {
 		return err
+	}
+	if due := p.listDueDefaults(); len(due) > 0 {
+		return defaultsDueError(due)
 	}
 	if err := p.planLogins(ctx); err != nil {
 		return err
@@ -370,6 +395,8 @@ type item struct {
 	origin render.Origin
 	doc    object.Object
 	live   object.Object
+	// withDefaults is the document with today's defaults, if doc withholds them.
+	withDefaults object.Object
 	// previous is the document as applied before, if it was.
 	previous   object.Object
 	comparison comparison
@@ -437,10 +464,9 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 		Held: len(p.release.Spec.Inventory), Conflicts: p.conflicts, Drift: p.drift, Defaulted: p.defaulted,
 		Stages: p.stages, Finished: p.finished, DeleteHooks: p.deleteHooks, pruned: map[object.Key]object.Object{},
 		Interruptions: convertInterruptions(p.order), Logins: p.logins, NewLogins: p.newLogins,
-		ProtectsData:         p.given.ProtectData || p.release.Spec.ProtectData,
-		ProtectsAvailability: p.given.ProtectAvailability || p.release.Spec.ProtectAvailability,
-		RevokesNow:           p.options.RevokeNow,
+		RevokesNow: p.options.RevokeNow, isDeletion: p.options.Forget,
 	}
+	plan.protect(p.findUnprotected(), p.release)
 	if p.options.Forget {
 		plan.resumeHint = "run " + plan.formatCommand("delete") + " to resume"
 	}
@@ -483,9 +509,13 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 	if err := p.planInstances(ctx, plan); err != nil {
 		return nil, err
 	}
+	if err := p.planUnusedClaims(ctx, plan); err != nil {
+		return nil, err
+	}
 	if err := p.planAccess(ctx, plan); err != nil {
 		return nil, err
 	}
+	plan.recordRisks()
 	plan.MissingApprovals = p.planApprovals()
 	if plan.Record, err = p.buildRecord(plan); err != nil {
 		return nil, err
@@ -502,7 +532,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 	}
 	slices.SortFunc(plan.Others, func(a, b Record) int { return compareKeys(a.Object.Key(), b.Object.Key()) })
 	plan.Warnings = p.warnings
-	return plan, plan.checkSelectors(p.options.AllowReplace)
+	return plan, nil
 }
 
 // clusterID identifies a cluster as is usual: by the UID of its namespace

@@ -22,7 +22,7 @@ type RollbackError struct {
 	Committed bool
 	// Err is set if the rollback failed or did not become ready.
 	Err error
-	// Kept lists the objects that were retained because of [RollbackOptions.KeepData].
+	// Kept lists the objects that were retained because they may hold data, or existed before.
 	Kept []object.Key
 }
 

@@ -22,10 +22,6 @@ const ciphertextPrefix = "ENC["
 // ciphertext, or else a digest that is keyed with the seed. Without a seed, a value in
 // clear has no version, and its Secret gets a warning.
 func exportSecretVersions(b *render.Bundle, seed string) (_ *render.Bundle, warnings []string, err error) {
-	if b.Edition < render.Edition2027 {
-		return b, nil, nil
-	}
-
 	values, err := indexSecretValues(b)
 	if err != nil {
 		return nil, nil, err

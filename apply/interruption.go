@@ -79,16 +79,3 @@ func convertInterruptions(result order.Result) (interruptions []Interruption) {
 	}
 	return interruptions
 }
-
-func (p *Plan) printInterruptions(out *printer) {
-	if len(p.Interruptions) > 0 {
-		out.line(red, "interruptions:")
-	}
-
-	for _, i := range p.Interruptions {
-		out.line(red, "  ! %s", i)
-		for _, detail := range i.ListDetails() {
-			out.line("", "      %s", detail)
-		}
-	}
-}

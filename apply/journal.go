@@ -115,7 +115,6 @@ func (j *journal) buildAhead(current *record.Release, step string, objects []Obj
 	spec.Journal.Rollback = j.plan.Rollback
 	spec.Journal.By = j.next.AppliedBy
 	spec.Installing = j.next.Installing
-	spec.ProtectData = spec.ProtectData || j.next.ProtectData
 
 	written := map[object.Key]bool{}
 	for _, o := range objects {

@@ -10,12 +10,13 @@ import (
 	"github.com/writ-dev/writ/render"
 )
 
-// LeftData is data that the application no longer sees after a change, because a consumer moves
-// to another instance or provider, or because an instance is removed and its claims stay.
-// It needs the same consent as the deletion of a claim.
+// LeftData is data that a workload no longer sees after a change, because it moves to another
+// instance, provider or volume. Each is a [Risk].
 type LeftData struct {
-	// Store describes the instance or the existing service that has the data.
+	// Store describes the instance, the existing service or the claim that has the data.
 	Store string `json:"store"`
+	// Key identifies the store: as a ServiceInstance, as its first Dependency, or as a claim.
+	Key object.Key `json:"key,omitzero"`
 	// Source is the object that declared or used the store.
 	Source object.Key `json:"source"`
 	// Why says what the change does.
@@ -24,38 +25,35 @@ type LeftData struct {
 	Hint string `json:"hint"`
 }
 
-// Describe returns a phrase that follows a subject such as "the plan".
-func (d LeftData) Describe() string { return "leaves the data of " + d.Store + " behind" }
-
 // CompareData returns the data that a change of documents leaves behind. There is none if either
 // bundle is nil. It does not contact a cluster.
 func CompareData(before, after *render.Bundle) []LeftData {
 	if before == nil || after == nil {
 		return nil
 	}
-	return describeDepartures(custody.Compare(slices.Collect(documentsOf(before)), slices.Collect(documentsOf(after))), after)
+	return compareData(slices.Collect(documentsOf(before)), slices.Collect(documentsOf(after)), after)
 }
 
-// describeDepartures takes its advice from the next version, as it is before compiling.
-func describeDepartures(departures []custody.Departure, next *render.Bundle) (left []LeftData) {
-	for _, d := range departures {
-		data := LeftData{Store: d.Store.String(), Source: d.Store.Source}
-		if len(d.Successors) == 0 {
-			data.Why = "the instance is removed, and its data stays in the cluster"
-			data.Hint = "declare an instance with that name and class, now or later"
-			left = append(left, data)
-			continue
-		}
-
+// compareData takes its advice from next, which has the documents of after before compiling.
+func compareData(before, after []object.Object, next *render.Bundle) (left []LeftData) {
+	for _, d := range custody.Compare(before, after) {
 		var moves []string
 		for _, use := range d.Successors {
 			moves = append(moves, fmt.Sprintf("Dependency %s uses %s", use.Dependency.Name, use.Store))
 		}
-		data.Why = some(moves) + " instead"
-		data.Hint = adviseOnMove(d, next)
-		left = append(left, data)
+		left = append(left, LeftData{
+			Store: d.Store.String(), Key: d.Store.Key(), Source: d.Store.Source, Why: some(moves) + " instead", Hint: adviseOnMove(d, next),
+		})
 	}
-	return left
+
+	for _, r := range custody.CompareMounts(before, after) {
+		left = append(left, LeftData{
+			Store: r.Old.DescribeStorage(), Key: r.Old.Claim, Source: r.Old.Workload,
+			Why:  fmt.Sprintf("%s has %s at %s instead", r.New.Workload, r.New.DescribeStorage(), r.New.Path),
+			Hint: "keep the old names, or mount that claim; otherwise copy the data first",
+		})
+	}
+	return slices.Compact(left)
 }
 
 // adviseOnMove returns the line that keeps an instance, if only its name is to change.
@@ -75,14 +73,4 @@ func adviseOnMove(d custody.Departure, next *render.Bundle) string {
 		kept.Spec.DeletionPolicy = declared.Spec.DeletionPolicy
 	}
 	return fmt.Sprintf("write use: %q in the dependency, in place of its class and the instance's settings, and add %s", old.Name, render.FormatInstance(&kept, dependency.Origin.Pos.File))
-}
-
-func (p *Plan) printLeftData(out *printer) {
-	if len(p.LeftData) > 0 {
-		out.line("", "data left behind:")
-	}
-	for _, d := range p.LeftData {
-		out.line(red, "  ! %s: %s", d.Store, d.Why)
-		out.line("", "      to keep using it: %s", d.Hint)
-	}
 }

@@ -50,7 +50,7 @@ const (
 	Delete Action = "delete"
 	// Orphan removes an object from the release but leaves it in the cluster.
 	Orphan Action = "orphan"
-	// Keep retains an object that is no longer in the bundle but cannot be deleted yet.
+	// Keep retains an object that is no longer in the bundle, but has data or cannot be deleted yet.
 	Keep Action = "keep"
 	// Unchanged leaves an object's content as it is.
 	Unchanged Action = "unchanged"
@@ -105,6 +105,10 @@ type Plan struct {
 	StoppedHooks []RunningHook `json:"stoppedHooks,omitempty"`
 	// ReusedClaims lists the claims of earlier instances that new instances take over, with their data.
 	ReusedClaims []object.Key `json:"reusedClaims,omitempty"`
+	// UnusedClaims lists the claims that the release no longer uses after the plan. They keep their data.
+	UnusedClaims []object.Key `json:"unusedClaims,omitempty"`
+	// Risks is the result of [Plan.ListRisks] when the plan was computed.
+	Risks []Risk `json:"risks,omitempty"`
 	// Interruptions lists what will be unavailable during the apply. No other request fails
 	// because of the order of its changes.
 	Interruptions []Interruption `json:"interruptions,omitempty"`
@@ -112,16 +116,14 @@ type Plan struct {
 	Opened []Access `json:"opened,omitempty"`
 	// Closed lists the connections that the plan no longer allows.
 	Closed []Access `json:"closed,omitempty"`
-	// CutOffs lists the known callers that lose a connection on Kubernetes. Applying the
-	// plan then needs [Consent.CutOff].
+	// CutOffs lists the known callers that lose a connection on Kubernetes.
 	CutOffs []CutOff `json:"cutOffs,omitempty"`
 	// RolloutPolicies are NetworkPolicies that a [Run] creates first, and deletes once the
 	// release is ready. They keep the connections of old pods open in the meantime.
 	RolloutPolicies []object.Object `json:"rolloutPolicies,omitempty"`
 	// ProviderChanges lists the Dependencies that another server will serve.
 	ProviderChanges []ProviderChange `json:"providerChanges,omitempty"`
-	// LeftData lists the data that the application no longer sees. With ProtectsData, applying
-	// the plan then needs [Consent.DeleteData].
+	// LeftData lists the data that the application no longer sees.
 	LeftData []LeftData `json:"leftData,omitempty"`
 	// Logins lists the Secrets of existing services that the apply waits for.
 	Logins []Login `json:"logins,omitempty"`
@@ -149,11 +151,10 @@ type Plan struct {
 	RepeatedWarnings []string `json:"repeatedWarnings,omitempty"`
 	// Held is the number of objects in the release before the plan is applied.
 	Held int `json:"held,omitempty"`
-	// ProtectsData reports whether deleting data needs [Consent.DeleteData], because the
-	// project or the release's record has protectData set.
+	// ProtectsData reports whether deleting data or leaving it behind needs consent. It is false
+	// only if both the environment and the release's last apply have protectData: false.
 	ProtectsData bool `json:"protectsData,omitempty"`
-	// ProtectsAvailability reports whether the Interruptions need [Consent.Interrupt], because
-	// the environment or the release's record has protectAvailability set.
+	// ProtectsAvailability is the same for interruptions and protectAvailability.
 	ProtectsAvailability bool `json:"protectsAvailability,omitempty"`
 	// RevokesNow reports whether the plan was computed with [Options.RevokeNow].
 	RevokesNow bool `json:"revokesNow,omitempty"`
@@ -173,6 +174,8 @@ type Plan struct {
 
 	// fromFile says that what the plan tells has to be proven.
 	fromFile bool
+	// isDeletion is Options.Forget.
+	isDeletion bool
 	// bundle is what the plan was made of, when it is not from a file.
 	bundle *render.Bundle
 	// pruned are the objects to delete, with their marks, for Options.Undoes.
@@ -200,7 +203,7 @@ type ObjectPlan struct {
 	From string `json:"from,omitempty"`
 	// Lost describes what a replacement permanently loses, such as the object's UID.
 	Lost []string `json:"lost,omitempty"`
-	// DataLoss describes the data that a deletion or replacement destroys, if any.
+	// DataLoss describes the first of the risks by which the change destroys data, if any.
 	DataLoss string `json:"dataLoss,omitempty"`
 	// Disruption describes how a replacement endangers a service, if it does.
 	Disruption string `json:"disruption,omitempty"`
@@ -227,7 +230,7 @@ type ObjectPlan struct {
 	// Unlisted reports whether an updated object stays outside the release, as the claims
 	// of a StatefulSet do.
 	Unlisted bool `json:"unlisted,omitempty"`
-	// ReplaceAllowed reports whether [Options.AllowReplace] matches the object.
+	// ReplaceAllowed is set only in the plan files of earlier versions, and has no effect.
 	ReplaceAllowed bool `json:"replaceAllowed,omitempty"`
 	// Deferred reports whether a [Run] deletes the object only once the release is
 	// ready.

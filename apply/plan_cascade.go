@@ -124,8 +124,7 @@ var ownedKinds = []api.Kind{
 	api.Deployment, api.StatefulSet, api.Service, api.EndpointSlice, api.ControllerRevision, api.ReplicaSet, api.Job, api.Pod, api.PersistentVolumeClaim,
 }
 
-// findCascades lists what goes with each deleted or replaced object, and says
-// which data is lost.
+// findCascades lists what goes with each deleted or replaced object.
 func (p *planner) findCascades(ctx context.Context) error {
 	causes := map[string]*item{} // by the UID of what is removed
 	namespaces := map[string]bool{}
@@ -133,11 +132,8 @@ func (p *planner) findCascades(ctx context.Context) error {
 	for _, it := range p.items {
 		if it.Action == Delete || it.Action == Replace && !it.KeepsPods {
 			destroyed, causes[it.live.Meta().UID], namespaces[it.Key.Namespace] = append(destroyed, it), it, true
-			it.DataLoss = describeOwnLoss(it.live, it.Object)
 		}
-		if claims := it.listScaledAwayClaims(); len(claims) > 0 {
-			it.Cascade, it.DataLoss = append(it.Cascade, claims...), "the claims of the removed pods are deleted, and the data on their volumes is lost"
-		}
+		it.Cascade = append(it.Cascade, it.listScaledAwayClaims()...)
 	}
 	var errs diag.List
 	add := func(it *item, o object.Object) {
@@ -147,9 +143,6 @@ func (p *planner) findCascades(ctx context.Context) error {
 			return
 		}
 		causes[o.Meta().UID], it.Cascade = it, append(it.Cascade, o.Key())
-		if claim && it.Key.Namespace != "" {
-			it.DataLoss = "its claims are deleted with it, and the data on their volumes is lost"
-		}
 		if marker := protect.FindKeepMarker(o); claim && marker != "" {
 			errs = append(errs, diag.Diagnostic{
 				Code: "DELETES", Object: o.Key().String(), Message: fmt.Sprintf("is marked %s, but would be deleted with its owner %s", marker, it.Key),

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/apply/internal/custody"
-	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -139,7 +138,6 @@ func (p *Plan) printClosures(out *printer) {
 				out.line("", "    %s %s is retained", o.Kind, o.Name)
 			case o.Kind == api.PersistentVolumeClaim.Kind:
 				out.line(red, "  - %s %s, with its data", o.Kind, o.Name)
-				out.line(red, "      DATA LOSS: %s", protect.DescribeDataLoss(o.Key(namespace)))
 			default:
 				out.line(red, "  - %s %s", o.Kind, o.Name)
 			}

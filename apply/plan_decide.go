@@ -40,8 +40,13 @@ func (p *planner) planDocuments(ctx context.Context) error {
 		if err := p.findPrevious(ctx, it); err != nil {
 			return err
 		}
+		if err := p.withholdDefaults(it, d); err != nil {
+			return err
+		}
 		items = append(items, it)
 	}
+	p.recordWithheld(items)
+
 	if err := p.compareDocuments(items); err != nil {
 		return err
 	}

@@ -36,9 +36,6 @@ func (p *planner) dryRun(ctx context.Context) error {
 		case err == nil:
 			p.revision, p.warnings, p.provisioned = res.Revision, append(p.warnings, res.Warnings...), res.Provisioned
 			p.missingApprovals = res.MissingApprovals
-			if err := p.checkTransitionRules(true); err != nil {
-				return err
-			}
 			if err := p.readResults(res.Objects, t.items); err != nil {
 				return err
 			}
@@ -54,7 +51,7 @@ func (p *planner) dryRun(ctx context.Context) error {
 		case isMoved(err):
 			return fmt.Errorf("%w: %w", errMoved, err)
 		default:
-			if rejected := p.checkTransitionRules(false); rejected != nil {
+			if rejected := p.listTransitionErrors(); rejected != nil {
 				return rejected
 			}
 

@@ -48,7 +48,6 @@ func (p *planner) draftReleaseSettings() (object.Object, error) {
 	var release api.Release
 	release.Name = p.options.Release
 	release.Namespace = p.options.Namespace
-	release.Spec.ProtectAvailability = p.protectsNextAvailability()
 	release.Spec.RenamedFrom = p.release.Spec.RenamedFrom
 	release.Spec.PodLabel = p.release.Spec.PodLabel
 	return api.Encode(api.ReleaseKind, &release)

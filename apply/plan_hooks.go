@@ -10,6 +10,7 @@ import (
 	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/order"
+	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -242,12 +243,11 @@ func (p *planner) planHook(ctx context.Context, d hook.Document) (h Hook, it *it
 	}
 
 	h.Object = it.Object
-	return h, it, checkHookReplacement(h, live, Consent{Replace: p.options.AllowReplace})
+	return h, it, checkHookReplacement(h, live)
 }
 
-// checkHookReplacement gives an ordinary object that becomes a hook the same protection as
-// any other replaced object.
-func checkHookReplacement(h Hook, live object.Object, consent Consent) error {
+// checkHookReplacement refuses to make a hook of an ordinary object that has data or a keep marker.
+func checkHookReplacement(h Hook, live object.Object) error {
 	if h.Replaces == "" {
 		return nil
 	}
@@ -255,12 +255,18 @@ func checkHookReplacement(h Hook, live object.Object, consent Consent) error {
 		return nil // Another tool ran the object as a hook.
 	}
 
-	replacement := ObjectPlan{Key: h.Key, Pos: h.Pos, Action: Replace, Object: h.Object, Why: "it becomes a hook"}
-	problems := replacement.checkProtection(live, consent)
-	for i := range problems { // The hint must also help users of sync, which has no flags.
-		problems[i].Hint = "give the hook another name, or accept the loss: delete the object, or pass " + formatReplaceFlag(h.Key)
+	loss := describeLoss(live, h.Object)
+	if marker := protect.FindKeepMarker(live); marker != "" {
+		loss = "it is marked " + marker
 	}
-	return problems.Err()
+	if loss == "" || protect.AllowsReplace(h.Object) {
+		return nil
+	}
+	return diag.List{{
+		Code: "REPLACE", Pos: h.Pos, Object: h.Key.String(),
+		Message: "would be deleted and recreated, because it becomes a hook: " + loss + "; nothing was applied",
+		Hint:    "give the hook another name, or delete the object",
+	}}
 }
 
 // verifyDeleteHooks refuses the hooks that their writer is not known to have had the right to

@@ -19,10 +19,8 @@ func (p *planner) planLeftData(ctx context.Context, plan *Plan, others []object.
 		return nil
 	}
 
-	departures := custody.Compare(p.listVersions(others))
-	if p.options.Orphan {
-		departures = selectMoves(departures)
-	}
+	before, after := p.listVersions(others)
+	left := compareData(before, after, p.given)
 
 	for _, h := range p.listFormerReleases() {
 		if err := h.LoadPrevious(ctx, p.client); err != nil {
@@ -31,10 +29,10 @@ func (p *planner) planLeftData(ctx context.Context, plan *Plan, others []object.
 
 		_, after := p.listVersions(nil) // others may include the former release
 		documents := slices.SortedFunc(maps.Values(h.Previous), func(a, b object.Object) int { return compareKeys(a.Key(), b.Key()) })
-		departures = append(departures, selectMoves(custody.Compare(documents, after))...)
+		left = append(left, compareData(documents, after, p.given)...)
 	}
 
-	for _, d := range describeDepartures(departures, p.given) {
+	for _, d := range left {
 		if !slices.ContainsFunc(plan.LeftData, func(listed LeftData) bool { return listed.Store == d.Store }) {
 			plan.LeftData = append(plan.LeftData, d)
 		}
@@ -72,24 +70,18 @@ func (p *planner) isRevived(it *item) bool {
 	return slices.ContainsFunc(p.release.Spec.Inventory, func(i api.InventoryItem) bool { return record.ItemKey(i) == it.Key })
 }
 
-func selectMoves(departures []custody.Departure) []custody.Departure {
-	return slices.DeleteFunc(departures, func(d custody.Departure) bool { return len(d.Successors) == 0 })
-}
-
 // listFormerReleases returns the other releases that the plan may continue. Sync knows them.
-// For any other first apply, they are the releases that it adopts from, and its namesakes in
-// other namespaces.
+// For any other first apply, they are the releases that it adopts from. A namesake in another
+// namespace is another installation.
 func (p *planner) listFormerReleases() []*record.Holder {
-	isFirst := p.release.Object.IsZero()
 	former := map[object.Key]*record.Holder{}
-	if isFirst {
+	if p.release.Object.IsZero() {
 		maps.Copy(former, p.others)
 	}
 
 	for _, holders := range p.release.Others {
 		for _, h := range holders {
-			isNamesake := isFirst && !p.options.Poll && h.Object.Name() == p.options.Release
-			if isNamesake || slices.Contains(p.options.FormerReleases, h.Name()) {
+			if slices.Contains(p.options.FormerReleases, h.Name()) {
 				former[h.Object.Key()] = h
 			}
 		}

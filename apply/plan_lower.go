@@ -22,9 +22,12 @@ const minSeed = 32
 //
 // It does not contact a cluster, so generated credentials are derived from seed. If
 // there are any, seed must be at least 32 bytes long, secret, and the same in every
-// call. Under an edition, the seed also keys the digests by which pods restart for new
-// Secret values.
+// call. The seed also keys the digests by which pods restart for new Secret values.
 func ExportForKubernetes(b *render.Bundle, release, seed string) (_ *render.Bundle, warnings []string, err error) {
+	if b, err = b.WithDefaults(); err != nil {
+		return nil, nil, err
+	}
+
 	b, untracked, err := exportSecretVersions(b, seed)
 	if err != nil {
 		return nil, nil, err

@@ -94,8 +94,7 @@ func (p *planner) checkNeeds() error {
 // refuses reports whether a finding stops the plan. What restores a revision may leave an
 // existing problem as it is, since the release may be broken until then.
 func (p *planner) refuses(f need.Finding) bool {
-	needsEvidence := f.Severity == need.Protective && p.given.Edition >= render.Edition2027
-	if f.Severity == need.Wanted || (f.IsUnknown && !needsEvidence) {
+	if f.Severity == need.Wanted || (f.IsUnknown && f.Severity != need.Protective) {
 		return false
 	}
 

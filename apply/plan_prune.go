@@ -146,6 +146,11 @@ func (p *planner) exemptFromDeletion(ctx context.Context, it *item, entry api.In
 		it.Why = "holds the data of the old provider; it stays in the cluster"
 	case p.options.Orphan && (it.LeftBy == "" || p.options.Forget) || slices.Contains(p.options.orphan, it.Key):
 		it.Action, it.Why = Orphan, "orphaned; it stays in the cluster"
+	case protect.OutlivesDocument(it.live) && !p.options.PruneClaims:
+		it.Action, it.Why, it.NoWait = Keep, "is no longer in the documents, and is kept with its data", true
+		if p.options.Forget {
+			it.Action, it.Why = Orphan, "stays in the cluster with its data"
+		}
 	case retainedFor > 0:
 		it.Action, it.RetainedFor = Keep, retainedFor
 		it.Why = fmt.Sprintf("was renamed, and is kept for rollbacks while revision %d is in the history", retainedFor)

@@ -22,9 +22,6 @@ func readRelease(ctx context.Context, c api.Client, o Options, namespaces ...str
 // the plan may continue. See listFormerReleases.
 func (p *planner) readOtherReleases(ctx context.Context) error {
 	var names []string
-	if p.release.Object.IsZero() {
-		names = append(names, p.options.Release)
-	}
 	for _, former := range p.options.FormerReleases {
 		names = append(names, path.Base(former))
 	}
@@ -64,7 +61,7 @@ func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 	spec := api.ReleaseSpec{Application: api.Application{
 		Revision: r.Spec.Revision + 1, Digest: b.Digest, AppliedBy: o.By, Source: o.Source,
 		Inputs: b.PublicInputs(), Rollback: o.Rollback, Summary: plan.Counts(),
-	}, AlertOrigins: p.origins.Alerts, ProtectData: p.recordsProtection(), ProtectAvailability: p.protectsNextAvailability()}
+	}, AlertOrigins: p.origins.Alerts}
 	record.CopyIdentity(&spec, r.Spec)
 	origins := p.origins.Objects
 	var kept []api.InventoryItem
@@ -87,7 +84,8 @@ func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 	if _, post := plan.findHookPhases(); len(plan.ListHooks(post)) > 0 {
 		spec.PendingHooks, spec.Installing = string(post), p.installing
 	}
-	isRecorded := !r.Object.IsZero() && r.Matches(spec, p.finished) && record.HasFacts(r.Object, p.facts.Stated)
+	isRecorded := !r.Object.IsZero() && r.Matches(spec, p.finished) && record.HasFacts(r.Object, p.facts.Stated) &&
+		record.ReadUnprotected(r.Object) == p.findUnprotected()
 	if isRecorded && !plan.Asks() && !r.IsIncomplete() && r.Damage == nil {
 		return nil, nil
 	}

@@ -65,8 +65,6 @@ func (p *planner) inheritRecord(ctx context.Context) error {
 		}
 	}
 
-	r.Spec.ProtectData = r.Spec.ProtectData || old.Spec.ProtectData
-	r.Spec.ProtectAvailability = r.Spec.ProtectAvailability || old.Spec.ProtectAvailability
 	if r.Spec.Revision > 0 {
 		return nil
 	}

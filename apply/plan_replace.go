@@ -41,6 +41,9 @@ func (p *planner) planReplacements(err error, items []*item) bool {
 			continue
 		}
 		p.markReplaced(it, cmp.Or(c.path, "it"))
+		if it.kind.Custom {
+			it.Why += " (" + c.message + ")"
+		}
 		replaced[it] = true
 	}
 	return len(replaced) > 0
@@ -68,7 +71,6 @@ func (p *planner) markReplaced(it *item, path string) {
 	}
 
 	it.Transfer = nil
-	it.ReplaceAllowed = matchSelectors(p.options.AllowReplace, it.Key)
 }
 
 // isReplaceable excludes the kinds whose deletion takes unrelated objects along.
@@ -76,15 +78,12 @@ func isReplaceable(k api.Kind) bool {
 	return !k.System && !slices.Contains([]schema.GroupVersionKind{api.Namespace.GVK(), api.Node.GVK(), api.Definition.GVK()}, k.GVK())
 }
 
-// checkTransitionRules reports the CRD rules that only a replacement gets around,
-// unless the user has asked for that. replaceable says that its dry run passed.
-func (p *planner) checkTransitionRules(replaceable bool) error {
+// listTransitionErrors returns why custom resources cannot be updated, for when they cannot be
+// replaced either.
+func (p *planner) listTransitionErrors() error {
 	var errs diag.List
 	for _, it := range p.items {
-		if why := it.ExplainProtection(); why != "" && it.kind.Custom {
-			if replaceable {
-				it.rejection[0].Hint = fmt.Sprintf("undo the change, or delete and recreate the object with %s: %s", formatReplaceFlag(it.Key), why)
-			}
+		if it.Action == Replace && it.kind.Custom {
 			errs = append(errs, it.rejection...)
 		}
 	}
@@ -107,7 +106,7 @@ func checkStorageUnused(ctx context.Context, c api.Client, items []*item) error 
 			errs = append(errs, diag.Diagnostic{
 				Code: "REPLACE", Pos: it.Pos, Object: it.Key.String(),
 				Message: fmt.Sprintf("%s, and it cannot be replaced while %s uses it", it.Why, some(users)),
-				Hint:    fmt.Sprintf("undo the change, or remove what uses it and apply with %s: %s", formatReplaceFlag(it.Key), protect.DescribeDataLoss(it.Key)),
+				Hint:    "undo the change, or first remove what uses it; then " + protect.DescribeDataLoss(it.Key),
 			})
 		}
 	}

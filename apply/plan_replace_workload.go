@@ -76,7 +76,11 @@ func (p *planner) planSelectorChange(ctx context.Context, it *item) (sets []obje
 	return sets, nil
 }
 
-const podsStopFirst = "its pods stop before the new pods are ready"
+// The values of ObjectPlan.Disruption.
+const (
+	podsStopFirst = "its pods stop before the new pods are ready"
+	canarySkipped = "its canary is skipped"
+)
 
 // findFormerOwner returns the name of the Deployment that made a pruned ReplicaSet, or "".
 func (p *planner) findFormerOwner(live object.Object) string {
@@ -113,7 +117,7 @@ func (p *planner) planDisruptions() {
 		case serves && !it.KeepsPods && p.options.Undoes == nil:
 			it.Disruption = cmp.Or(it.Disruption, podsStopFirst)
 		case skipsCanary:
-			it.Disruption = "its canary is skipped"
+			it.Disruption = canarySkipped
 		default:
 			it.Disruption = ""
 		}

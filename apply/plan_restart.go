@@ -12,24 +12,13 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
-	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/annotation"
 )
 
 // restartsForValues reports whether a workload's pod template follows the values of the
-// ConfigMaps and Secrets that it reads. The document says so, because a rollback has
-// no project to ask for its edition.
+// ConfigMaps and Secrets that it reads. A restored revision may predate that default.
 func restartsForValues(workload object.Object) bool {
 	return readTemplateAnnotation(workload, api.AnnotationValuesDigest) != ""
-}
-
-// handlesNewValues reports whether the edition decides what new values do to a workload,
-// so that a warning would ask for nothing: it is restarted, or it is a Job, which runs once.
-func (p *planner) handlesNewValues(workload *item) bool {
-	if hasKind(workload.Key, api.Job) {
-		return p.given.Edition >= render.Edition2027
-	}
-	return restartsForValues(workload.doc)
 }
 
 func readTemplateAnnotation(workload object.Object, name string) string {
@@ -44,7 +33,7 @@ func readTemplateAnnotation(workload object.Object, name string) string {
 // listChangedSources returns the ConfigMaps and Secrets in which the plan changes or
 // removes a value that a workload restarts for.
 func (p *planner) listChangedSources(workload *item) (sources []*item) {
-	if !restartsForValues(workload.doc) {
+	if !workload.followsValues() {
 		return nil
 	}
 

@@ -159,7 +159,8 @@ func (p *planner) readers() {
 		for _, it := range p.items {
 			spec, n := workload.ReadPods(it.result)
 			keepsPods := spec != nil && n > 0 && it.Action != Create && !rolled[it.Key]
-			if keepsPods && it.Key.Namespace == source.Key.Namespace && readsEnvironment(it.result, source.Key) && !p.handlesNewValues(it) {
+			followsValues := restartsForValues(it.doc) || hasKind(it.Key, api.Job) // a Job runs once
+			if keepsPods && it.Key.Namespace == source.Key.Namespace && readsEnvironment(it.result, source.Key) && !followsValues {
 				names = append(names, it.Key.String())
 			}
 		}

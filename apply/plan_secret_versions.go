@@ -16,7 +16,6 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
-	"github.com/writ-dev/writ/render"
 )
 
 // A pod template must change with the Secret values that its pods read, but must reveal
@@ -60,7 +59,7 @@ func (p *planner) planSecretVersions(it *item) (err error) {
 	switch {
 	case secret.Is(it.Key) && !lower.HasTemplate(it.doc): // generated credentials have rotations
 		it.Object, err = setSecretVersions(it.Object, p.advanceVersions(it).String())
-	case restartsForValues(it.doc):
+	case it.followsValues():
 		it.Object, err = setTemplateVersions(it.Object, p.digestReadVersions(it))
 	}
 	return err
@@ -69,9 +68,6 @@ func (p *planner) planSecretVersions(it *item) (err error) {
 // advanceVersions returns the versions that a Secret has after the apply.
 func (p *planner) advanceVersions(it *item) secretVersions {
 	current := readSecretVersions(it.live)
-	if p.given.Edition < render.Edition2027 && len(current) == 0 {
-		return nil
-	}
 
 	// Pods may still have the values of a Secret that was deleted, so recreating it
 	// changes every key. Its UID keeps the new versions apart from the lost ones.

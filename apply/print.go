@@ -1,7 +1,6 @@
 package apply
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"regexp"
@@ -37,9 +36,8 @@ func (p *Plan) Print(w io.Writer, colour bool) error {
 		out.line("", "cluster: %s", p.ClusterName)
 	}
 	p.printRename(out)
-	p.printInterruptions(out)
+	p.printRisks(out)
 	p.printProviders(out)
-	p.printLeftData(out)
 	for _, h := range p.StoppedHooks {
 		out.line(red, "  - %s: this hook is still running; it is deleted first", h.Key)
 	}
@@ -62,6 +60,7 @@ func (p *Plan) Print(w io.Writer, colour bool) error {
 	}
 	p.printStages(out)
 	p.printClosures(out)
+	p.printUnusedClaims(out)
 	p.printRollouts(out)
 	p.printConflicts(out)
 	p.printDrift(out)
@@ -313,17 +312,8 @@ func (out *printer) object(o ObjectPlan, more []string) {
 	if len(o.Cascade) > 0 {
 		out.line(red, "      also deletes: %s", cascadeText(o.Cascade))
 	}
-	// Derived again, because the plan may come from a file.
-	if o.Base != nil && (o.Action == Delete || o.Action == Replace && !o.onlyGrows() || o.DataLoss != "") {
-		if loss := cmp.Or(o.DataLoss, describeOwnLoss(o.Base.Object, o.Object)); loss != "" {
-			out.line(red, "      DATA LOSS: %s", loss)
-		}
-	}
 	if o.Disruption != "" {
 		out.line(red, "      %s", o.Disruption)
-	}
-	if o.ExplainProtection() != "" {
-		out.line(red, "      protected: the apply is refused without %s", formatReplaceFlag(o.Key))
 	}
 }
 

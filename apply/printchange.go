@@ -154,7 +154,6 @@ func (p *Plan) printAccess(out *printer) {
 	if n := len(p.RolloutPolicies); n > 0 {
 		out.line("", "    until the release is ready, rollout policies (%d) keep open what its old pods can use", n)
 	}
-	p.printCutOffs(out)
 }
 
 // listOutcomes yields the objects that the plan writes or deletes, with what they become.

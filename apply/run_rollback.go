@@ -26,9 +26,8 @@ type RollbackOptions struct {
 	// Timeout, if nonzero, replaces [RunOptions.Timeout] and [HookOptions.Timeout]
 	// during the rollback.
 	Timeout time.Duration
-	// KeepData keeps objects in the release that may hold data or that existed before
-	// the failed apply. Without it, the rollback deletes new PersistentVolumeClaims and
-	// orphans adopted objects.
+	// KeepData also keeps StatefulSets, and the objects that existed before the failed
+	// apply, in the release. Without it, the rollback orphans adopted objects.
 	KeepData bool
 }
 
@@ -48,8 +47,13 @@ func (r *Run) rollBack(ctx context.Context, cause error) error {
 	}
 	options := r.options
 	options.Bundle, options.Rollback, options.Poll = plan.bundle, nil, false
-	options.Timeout, options.AllowDeletes = cmp.Or(o.Timeout, options.Timeout), -1
-	options.Consent = &Consent{Replace: o.AllowReplace, DeleteData: r.options.mergeConsent().DeleteData, CutOff: true, Interrupt: true}
+	options.Timeout = cmp.Or(o.Timeout, options.Timeout)
+
+	// Nobody is there to ask, but data is deleted only by the names that the failed apply had.
+	undoing := slices.DeleteFunc(plan.ListRisks(), func(r Risk) bool { return r.Kind == RiskDataLoss })
+	options.Accept = slices.Concat(options.Accept, NameRisks(undoing))
+	options.Command = ""
+
 	if hooks := options.Hooks; hooks != nil {
 		options.Hooks = &HookOptions{Timeout: cmp.Or(o.Timeout, hooks.Timeout), Progress: hooks.Progress}
 	}
@@ -90,17 +94,18 @@ func (r *Run) planRollback(ctx context.Context, e *RollbackError) (*Plan, error)
 		undone[x.Key] = x
 	}
 
-	protectsData := back.ProtectsData && !r.options.mergeConsent().DeleteData
+	holders := back.listDeletedHolders()
 	for _, x := range back.Objects {
 		before := undone[x.Key]
-		holdsData := x.DataLoss != "" || hasKind(x.Key, api.StatefulSet) || len(back.listReleasedClaims(x.Key)) > 0
 		holdsEarlierData := slices.ContainsFunc(back.listReleasedClaims(x.Key), o.Undoes.reusesClaim)
-		keepsData := r.options.Rollback.KeepData && (before.Base != nil || holdsData)
+		keepsData := r.options.Rollback.KeepData && (before.Base != nil || hasKind(x.Key, api.StatefulSet))
 		switch {
+		case x.Action == Keep && before.Action == Create && holdsVolume(x.Key):
+			e.Kept = append(e.Kept, x.Key)
 		case x.Action != Delete:
 		case before.Action == Delete || before.Action == Keep: // an earlier apply left it for later
 			o.keep = append(o.keep, x.Key)
-		case holdsEarlierData, keepsData, protectsData && len(back.ListLostData(x)) > 0:
+		case holdsEarlierData, keepsData, slices.Contains(holders, x.Key):
 			o.keep = append(o.keep, x.Key)
 			e.Kept = append(e.Kept, x.Key)
 		case before.Base != nil && lower.FindDataOwner(before.Base.Object) != "": // retained from an earlier instance

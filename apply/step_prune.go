@@ -190,8 +190,9 @@ func (r *Run) buildPrunedSpec(current *record.Release) api.ReleaseSpec {
 func (r *Run) readDeferred(ctx context.Context, current *record.Release) (candidates []*item, uses map[object.Key]use, err error) {
 	collected := map[object.Key]bool{}
 	for _, o := range slices.Concat(r.journal.copies, r.Plan.Objects) {
-		for _, k := range o.ListDeleted() {
-			collected[k] = true
+		collected[o.Key] = collected[o.Key] || o.Action == Delete
+		for _, k := range o.Cascade {
+			collected[k] = collected[k] || o.Action != Replace || o.onlyGrows()
 		}
 		if o.Action != Delete || !o.Deferred {
 			continue

@@ -59,13 +59,8 @@ type Bundle struct {
 	Warnings diag.List
 	// Kubernetes has the project's settings for that target, or is nil.
 	Kubernetes *Kubernetes
-	// ProtectData is [Project.ProtectData].
-	ProtectData bool
-	// ProtectAvailability is the result of [Project.ProtectsAvailability] for the bundle's
-	// environment.
-	ProtectAvailability bool
-	// Edition is the edition whose defaults the documents have; see [Bundle.WithEdition].
-	Edition Edition
+	// Unprotected is the result of [Project.FindUnprotected] for the bundle's environment.
+	Unprotected Unprotected
 	// Split tells how a single CUE program was evaluated, if it could have been in parts.
 	Split *split.Summary
 }
@@ -101,6 +96,8 @@ type Origin struct {
 	Path string
 
 	value *originValue
+	// written is a workload as it was before WithDefaults. It is zero until then.
+	written object.Object
 }
 
 // originValue is an evaluated tree. One that comes from the cache is unpacked

@@ -2,6 +2,7 @@ package render
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -33,8 +34,9 @@ const maxProject = 1 << 20
 type Project struct {
 	// Name is the release's name.
 	Name string
-	// Edition selects the defaults. It is zero if the file names none.
-	Edition Edition
+	// DescribesRelease says that the file has a name, a namespace, programs or environments.
+	// Without that, another tool may deploy the directory, so it is rendered without Writ's defaults.
+	DescribesRelease bool
 	// Entry is the program, slash-separated and relative to the directory. It
 	// is "." in a project that has Units.
 	Entry string
@@ -83,11 +85,8 @@ type Project struct {
 	Ignores []Ignore
 	// Kubernetes is nil if the file has no such section.
 	Kubernetes *Kubernetes
-	// ProtectData makes deleting claims and volumes need explicit consent.
-	ProtectData bool
-	// ProtectAvailability makes a plan with interruptions need explicit consent. An
-	// environment can override it; see [Project.ProtectsAvailability].
-	ProtectAvailability bool
+	// Protection has the settings protectData and protectAvailability.
+	Protection Protection
 	// Copies are the settings for copies of all environments.
 	Copies Copies
 	// Repository is nil if the file has no such section.
@@ -157,8 +156,8 @@ type Environment struct {
 	Platform string
 	// Kubernetes overrides the project's settings.
 	Kubernetes *Kubernetes
-	// ProtectAvailability overrides the project's setting unless it is nil.
-	ProtectAvailability *bool
+	// Protection overrides the project's.
+	Protection Protection
 	// Providers are the existing services that serve Dependencies on classes.
 	Providers []Provider
 	// Copies are added to the project's settings for copies.
@@ -166,13 +165,22 @@ type Environment struct {
 	Pos    diag.Position
 }
 
-// ProtectsAvailability reports whether a plan with interruptions needs explicit consent in
-// an environment, which is the zero Environment if the project has none.
-func (p *Project) ProtectsAvailability(e Environment) bool {
-	if e.ProtectAvailability != nil {
-		return *e.ProtectAvailability
+// Protection says which risks of a plan need consent. A nil field is not set.
+type Protection struct{ Data, Availability *bool }
+
+// Unprotected says which risks of a plan need no consent. With the zero value, all need it.
+type Unprotected struct {
+	Data         bool `json:"data,omitempty"`
+	Availability bool `json:"availability,omitempty"`
+}
+
+// FindUnprotected returns what is turned off in an environment, which is the zero Environment
+// if the project has none.
+func (p *Project) FindUnprotected(e Environment) Unprotected {
+	return Unprotected{
+		Data:         !*cmp.Or(e.Protection.Data, p.Protection.Data, new(true)),
+		Availability: !*cmp.Or(e.Protection.Availability, p.Protection.Availability, new(true)),
 	}
-	return p.ProtectAvailability
 }
 
 // Limits bound one evaluation; zero means the default of the evaluator.
@@ -290,9 +298,8 @@ func (b Boundary) LoadProjectIn(module, dir string) (*Project, error) {
 	p.Search, p.Modules, p.Limits, p.Kubernetes = s.Search, s.Modules, above.Limits, above.Kubernetes
 	p.ReferenceJsonnet = above.ReferenceJsonnet
 	p.WholeCUE = above.WholeCUE
-	p.ProtectData = above.ProtectData
-	p.ProtectAvailability = above.ProtectAvailability
-	p.Edition = above.Edition
+	p.Protection = above.Protection
+	p.DescribesRelease = above.DescribesRelease
 	for _, name := range above.Schemas {
 		p.Schemas = append(p.Schemas, path.Join(up, name))
 	}
@@ -325,10 +332,16 @@ func ParseProject(data []byte) (*Project, error) {
 	if err := r.errs.Err(); err != nil {
 		return nil, err
 	}
+	p.DescribesRelease = p.HasPrograms() || (p.Repository == nil && (p.Name != "" || p.Namespace != ""))
 	if len(p.Units) == 0 {
 		p.SetEntry(p.Entry)
 	}
 	return p, nil
+}
+
+// HasPrograms reports whether the project file says what to render.
+func (p *Project) HasPrograms() bool {
+	return len(p.Units)+len(p.Environments)+len(p.Images) > 0 || p.Entry != "."
 }
 
 // SetEntry makes an entry all that the project has: one program, or each that a pattern
@@ -372,7 +385,9 @@ func (r *projectReader) read(n *yaml.Node) {
 		case "name":
 			r.p.Name = r.name(v, ".name")
 		case "edition":
-			r.p.Edition = r.readEdition(v)
+			if resolved(v).Value != "2027" {
+				r.fail(nodePos(v), ".edition", "the only edition is 2027", "remove the line, which selects nothing")
+			}
 		case "namespace":
 			r.p.Namespace = r.name(v, ".namespace")
 		case "entry":
@@ -406,9 +421,9 @@ func (r *projectReader) read(n *yaml.Node) {
 		case "kubernetes":
 			r.p.Kubernetes = r.readKubernetes(v, ".kubernetes")
 		case "protectData":
-			r.p.ProtectData = r.readBool(v, ".protectData")
+			r.p.Protection.Data = new(r.readBool(v, ".protectData"))
 		case "protectAvailability":
-			r.p.ProtectAvailability = r.readBool(v, ".protectAvailability")
+			r.p.Protection.Availability = new(r.readBool(v, ".protectAvailability"))
 		case "copies":
 			r.p.Copies = r.readCopies(v, ".copies")
 		case "repository":

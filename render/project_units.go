@@ -107,14 +107,16 @@ func (r *projectReader) environment(name string, n *yaml.Node) {
 		return
 	}
 	if resolved(n).Tag != "!!null" {
-		r.fields(n, at, []string{"namespace", "inputs", "units", "target", "context", "server", "registry", "platform", "kubernetes", "kubeVersion", "providers", "protectAvailability", "copies"}, func(key string, v *yaml.Node) {
+		r.fields(n, at, []string{"namespace", "inputs", "units", "target", "context", "server", "registry", "platform", "kubernetes", "kubeVersion", "providers", "protectData", "protectAvailability", "copies"}, func(key string, v *yaml.Node) {
 			switch key {
 			case "kubeVersion":
 				e.KubeVersion = r.readKubeVersion(v, at+".kubeVersion")
 			case "providers":
 				e.Providers = r.readProviders(v, at+".providers")
+			case "protectData":
+				e.Protection.Data = new(r.readBool(v, at+".protectData"))
 			case "protectAvailability":
-				e.ProtectAvailability = new(r.readBool(v, at+".protectAvailability"))
+				e.Protection.Availability = new(r.readBool(v, at+".protectAvailability"))
 			case "copies":
 				e.Copies = r.readCopies(v, at+".copies")
 			case "target":

@@ -41,8 +41,8 @@ type Target struct {
 	Settings lang.Settings
 	// Optional says that having no document is no mistake.
 	Optional bool
-	// Edition is the project's. Its defaults are added after the programs are merged.
-	Edition Edition `json:",omitempty"`
+	// GetsDefaults is Project.DescribesRelease. The defaults are added after the programs are merged.
+	GetsDefaults bool `json:",omitempty"`
 }
 
 // Options are how to render the target of the project in dir of a module.
@@ -170,7 +170,7 @@ func (p *Project) target(e Environment, u Unit) Target {
 	t := Target{
 		Unit: u.Name, Of: cmp.Or(u.group, u.Name), Environment: e.Name, Entry: u.Entry,
 		Inputs: map[string]string{}, Offers: map[string]string{}, Namespace: p.Namespace,
-		Optional: u.optional, Edition: p.Edition,
+		Optional: u.optional, GetsDefaults: p.DescribesRelease,
 	}
 	for _, n := range []string{u.Namespace, e.Namespace} {
 		if n != "" {

@@ -33,7 +33,7 @@ func (p *pass) applyCandidate(ctx context.Context) {
 		p.refused(err)
 		return
 	}
-	p.source.Status.Warnings = bounded(slices.Concat(p.rendering.SourceWarnings, p.describeUndrivenSchedules(), p.plan.Warnings))
+	p.source.Status.Warnings = bounded(slices.Concat(p.describeUndrivenSchedules(), p.plan.Warnings))
 	defer p.warnOfNodesBehind(ctx)
 
 	// Claiming after the dry run keeps a Source without rights from blocking the owner.

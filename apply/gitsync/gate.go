@@ -37,7 +37,7 @@ func (p *pass) hold() *api.SourcePending {
 	}
 	var uids []string
 	for _, o := range p.plan.Objects {
-		if o.Action == apply.Replace || len(p.plan.ListLostData(o)) > 0 { // an approval does not extend to the object's successor
+		if o.Action == apply.Replace || o.DataLoss != "" { // an approval does not extend to the object's successor
 			uids = append(uids, o.Base.UID)
 		}
 	}
@@ -92,58 +92,44 @@ func writesSecret(plan *apply.Plan) bool {
 		})
 }
 
-// consentTo allows all that a plan destroys, once hold has let it pass.
-func consentTo(plan *apply.Plan) *apply.Consent {
-	c := &apply.Consent{MaxDeletes: new(-1), DeleteData: true, CutOff: true, Interrupt: true}
-	for _, o := range plan.Objects {
-		if o.ExplainProtection() != "" {
-			c.Replace = append(c.Replace, apply.FormatSelector(o.Key))
-		}
-	}
-	return c
-}
+// consentTo accepts all risks of a plan, once hold has let it pass.
+func consentTo(plan *apply.Plan) []string { return apply.NameRisks(plan.ListRisks()) }
 
 // reasons lists what a plan does that the gates let nobody do unasked.
-func reasons(plan *apply.Plan, gates api.SourceGates) []string {
-	var destroyed, all []string
-	if plan.ProtectsAvailability {
-		all = describeInterruptions(plan)
-	}
-	for _, o := range plan.Objects {
-		if o.Action == apply.Delete || o.Action == apply.Replace {
-			destroyed = append(destroyed, fmt.Sprintf("%ss %s", o.Action, o.Key))
-		}
-		if lost := plan.ListLostData(o); gates.DeleteData != "allow" && len(lost) > 0 {
-			all = append(all, "deletes the data of "+strings.Join(bounded(lost), ", "))
-		}
-		if why := o.ExplainProtection(); why != "" {
-			all = append(all, fmt.Sprintf("deletes and recreates %s: %s", o.Key, why))
-		}
-	}
-	if gates.DeleteData != "allow" {
-		for _, d := range plan.LeftData {
-			all = append(all, d.Describe())
+func reasons(plan *apply.Plan, gates api.SourceGates) (all []string) {
+	deletesTooMany := gates.MaxDeletes != nil && plan.CountDestroyed() > int(*gates.MaxDeletes)
+	for _, r := range plan.ListOpenRisks(nil) {
+		switch {
+		case r.Kind == apply.RiskMassDeletion:
+			deletesTooMany = deletesTooMany || gates.MaxDeletes == nil
+		case r.Kind == apply.RiskInterruption:
+			all = append(all, describeInterruption(r))
+		case r.Kind == apply.RiskCutOff, gates.DeleteData != "allow":
+			all = append(all, r.Text)
 		}
 	}
 
-	var limit *int
-	if gates.MaxDeletes != nil {
-		limit = new(int(*gates.MaxDeletes))
-	}
-	if plan.ExceedsDeletes(limit) {
-		slices.Sort(destroyed)
+	if deletesTooMany {
 		all = append(all, describeDeleteCount(plan))
-		all = append(all, destroyed...)
+		all = append(all, listDestroyed(plan)...)
 	}
 	if gates.OpenAccess == "approve" {
 		for _, a := range plan.Opened {
 			all = append(all, fmt.Sprintf("opens access: %s may reach %s", a.FormatConsumer(), a.FormatTarget()))
 		}
 	}
-	for _, c := range plan.CutOffs {
-		all = append(all, "cuts off "+c.String())
-	}
 	return all
+}
+
+func listDestroyed(plan *apply.Plan) (lines []string) {
+	for _, o := range plan.Objects {
+		if o.Action == apply.Delete || o.Action == apply.Replace {
+			lines = append(lines, fmt.Sprintf("%ss %s", o.Action, o.Key))
+		}
+	}
+
+	slices.Sort(lines)
+	return lines
 }
 
 func describeDeleteCount(plan *apply.Plan) string {

@@ -106,8 +106,6 @@ type Rendering struct {
 	RenderUpgrade func(context.Context) (*Rendering, error)
 	// ImagePins becomes [api.SourceStatus.Pins].
 	ImagePins []api.SourcePin
-	// SourceWarnings are added to [api.SourceStatus.Warnings].
-	SourceWarnings []string
 }
 
 // Loop syncs the Sources of one cluster.

@@ -10,26 +10,25 @@ import (
 // The interruptions of a plan depend on which pods are ready, so the passes of one rollout list
 // different ones. An approval therefore covers all interruptions of its rollout.
 
-// interruptionPrefix starts every line of describeInterruptions, and no other reason.
+// interruptionPrefix starts every line of describeInterruption, and no other reason.
 const interruptionPrefix = "interrupts "
 
-// describeInterruptions returns a line for each interruption, with all that a printed plan says.
-func describeInterruptions(plan *apply.Plan) (lines []string) {
-	for _, i := range plan.Interruptions {
-		lines = append(lines, interruptionPrefix+i.String()+" ("+strings.Join(i.ListDetails(), "; ")+")")
-	}
-	return lines
+// describeInterruption returns one line with all that a printed plan says.
+func describeInterruption(r apply.Risk) string {
+	return strings.TrimSuffix(interruptionPrefix+r.Text+" ("+strings.Join(r.Details, "; ")+")", " ()")
 }
 
 func isInterruption(reason string) bool { return strings.HasPrefix(reason, interruptionPrefix) }
 
 // listPendingChanges describes a plan that waits for approval. Its interruptions come first,
 // unless they are among the reasons.
-func listPendingChanges(plan *apply.Plan) []string {
-	if plan.ProtectsAvailability {
-		return plan.ListChanges()
+func listPendingChanges(plan *apply.Plan) (lines []string) {
+	for _, r := range plan.ListRisks() {
+		if r.Kind == apply.RiskInterruption && r.AcceptedBy != "" {
+			lines = append(lines, describeInterruption(r))
+		}
 	}
-	return append(describeInterruptions(plan), plan.ListChanges()...)
+	return append(lines, plan.ListChanges()...)
 }
 
 // digestInterruptions returns the entry of api.SourceRollout.Approved for all interruptions.

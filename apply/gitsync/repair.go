@@ -51,7 +51,7 @@ func (p *pass) repairDrift(ctx context.Context) error {
 	if held := reasons(plan, p.source.Spec.Gates); len(held) > 0 {
 		return fmt.Errorf("the correction needs approval as part of a commit's plan: it %s", strings.Join(bounded(held), "; "))
 	}
-	if _, err := apply.Apply(ctx, p.client, plan, apply.CommitOptions{Consent: consentTo(plan)}); err != nil {
+	if _, err := apply.Apply(ctx, p.client, plan, apply.CommitOptions{Accept: consentTo(plan)}); err != nil {
 		return err
 	}
 

@@ -45,7 +45,6 @@ func (c *Cluster) claim(ctx context.Context, op api.Operation, recreations []api
 	for _, r := range recreations {
 		record.SetRecreation(&h.present.Spec.Journal, r)
 	}
-	h.present.Spec.ProtectData = h.present.Spec.ProtectData || next.Spec.ProtectData
 	record.CopyIdentity(&h.present.Spec, next.Spec)
 	if next.Spec.PendingHooks == record.PendingRevision { // the step has begun, even if it does not end
 		h.present.Spec.PendingHooks = next.Spec.PendingHooks

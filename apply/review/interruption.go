@@ -35,10 +35,11 @@ func (r *Review) formatInterruptions() (lines []string) {
 	return lines
 }
 
-// predictInterruptions assumes that the old documents are running and ready.
-func (c *comparison) predictInterruptions(p Pair) {
+// predictOrder assumes that the old documents are running and ready. It returns no changes if it
+// cannot predict them.
+func (c *comparison) predictOrder(p Pair) (_ []order.Change, interruptions []apply.Interruption) {
 	if !p.PredictInterruptions || p.Old == nil || p.New == nil || p.BaseError != nil {
-		return
+		return nil, nil
 	}
 
 	in := order.Input{IsKubernetes: p.NewTarget == targetKube}
@@ -46,7 +47,7 @@ func (c *comparison) predictInterruptions(p Pair) {
 	if in.IsKubernetes {
 		old, next := apply.Precompile(p.Old, p.Release), apply.Precompile(p.New, p.Release)
 		if len(next.Errors) > 0 {
-			return // the missing documents would look deleted, and the review reports the errors
+			return nil, nil // the missing documents would look deleted, and the review reports the errors
 		}
 
 		before, after = old.Documents, next.Documents
@@ -60,7 +61,9 @@ func (c *comparison) predictInterruptions(p Pair) {
 	result, _ := order.Compute(in) // only the rollout policies can fail, and they come last
 	for _, i := range result.Interruptions {
 		c.review.Interruptions = append(c.review.Interruptions, Interruption{p.Environment, apply.Interruption(i)})
+		interruptions = append(interruptions, apply.Interruption(i))
 	}
+	return in.Changes, interruptions
 }
 
 func selectObjects(documents []render.Document, kinds ...api.Kind) (objects []object.Object) {

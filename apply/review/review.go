@@ -53,6 +53,10 @@ type Pair struct {
 	// PredictInterruptions requests [Review.Interruptions]. Set it if New is to be applied
 	// to a cluster that runs Old.
 	PredictInterruptions bool
+	// IsRelease says that Writ applies the environment, as a release in Namespace. The review
+	// then has its [Environment.Risks]. Another tool may delete what Writ would keep.
+	IsRelease bool
+	Namespace string
 
 	// oldEnvironment is the name in the base, if the environment is renamed.
 	oldEnvironment string
@@ -142,6 +146,8 @@ type Environment struct {
 	CompileError string `json:"compileError,omitempty"`
 	// GeneratedPolicies summarizes the changes to the policies that Writ generates.
 	GeneratedPolicies string `json:"generatedPolicies,omitempty"`
+	// Risks lists those that the plan will have, as far as the documents show them.
+	Risks []apply.Risk `json:"risks,omitempty"`
 }
 
 // Access is a network connection that opens or closes in one environment.
@@ -255,7 +261,9 @@ type comparison struct {
 	// immutable is for the current environment.
 	immutable risk.ImmutableFields
 	// compiled says that the current environment was compiled for Kubernetes.
-	compiled  bool
+	compiled bool
+	// isRelease is that of the current Pair.
+	isRelease bool
 	generated lower.PolicySummary
 }
 
@@ -281,6 +289,7 @@ func dropMalformed(b *render.Bundle) *render.Bundle {
 
 func (c *comparison) environment(p Pair) error {
 	e := Environment{Name: p.Environment, Documents: len(documents(p.New))}
+	c.isRelease = p.IsRelease
 	c.immutable = risk.ImmutableFields{CRDs: listCRDs(p)}
 	switch {
 	case p.BaseError != nil:
@@ -339,15 +348,19 @@ func (c *comparison) environment(p Pair) error {
 		return err
 	}
 	e.GeneratedPolicies = c.generated.String()
-	c.review.Environments = append(c.review.Environments, e)
-	c.review.Closures = append(c.review.Closures, compareClosures(p)...)
+	closures := compareClosures(p)
+	c.review.Closures = append(c.review.Closures, closures...)
 	if e.Added+e.Changed+e.Removed > 0 {
 		c.review.Hooks = append(c.review.Hooks, listHooks(p)...)
 		c.recordBrokenReferences(p)
 		c.recordLeftData(p)
 		c.recordWrongImages(p)
-		c.predictInterruptions(p)
+		if changes, interruptions := c.predictOrder(p); p.IsRelease && len(changes) > 0 {
+			e.Risks = predictRisks(p, changes, interruptions, closures)
+		}
 	}
+
+	c.review.Environments = append(c.review.Environments, e)
 	return nil
 }
 

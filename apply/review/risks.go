@@ -1,7 +1,6 @@
 package review
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -13,7 +12,6 @@ import (
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
 )
@@ -56,7 +54,7 @@ type Risk struct {
 	// Text describes the risk as a phrase that follows the object's name, such as "is
 	// deleted".
 	Text string `json:"text"`
-	// Gate describes the safeguard that blocks the change during an apply, if any.
+	// Gate describes how Flux or Argo CD refuses or delays the change, if it does.
 	Gate string `json:"gate,omitempty"`
 	// Field is the immutable field of a [Replacement], or the field of a [BrokenReference].
 	Field string `json:"field,omitempty"`
@@ -102,9 +100,9 @@ func listCRDs(p Pair) []object.Object {
 // recordRisks records the risks of the object that was last added to g.
 func (c *comparison) recordRisks(g *Group, old, new object.Object) {
 	o := g.Objects[len(g.Objects)-1]
-	add := func(category Category, gate string, texts ...string) {
+	add := func(category Category, texts ...string) {
 		for _, text := range texts {
-			c.review.Risks = append(c.review.Risks, Risk{Category: category, Object: o, Text: text, Gate: gate})
+			c.review.Risks = append(c.review.Risks, Risk{Category: category, Object: o, Text: text})
 			g.Risky = true
 		}
 	}
@@ -114,24 +112,26 @@ func (c *comparison) recordRisks(g *Group, old, new object.Object) {
 	}
 	switch keep := protect.FindKeepMarker(old); {
 	case new.IsZero() && keep != "":
-		add(Orphaned, "", "leaves the release but is kept in the cluster ("+keep+")")
+		add(Orphaned, "leaves the release but is kept in the cluster ("+keep+")")
 		return
+	case new.IsZero() && c.isRelease && protect.OutlivesDocument(old):
+		add(Orphaned, "is no longer in the documents, and is kept with its data")
 	case new.IsZero():
-		add(Deletion, "", appendDataLoss("is deleted", o.Key))
+		add(Deletion, appendDataLoss("is deleted", o.Key))
 	case !old.IsZero() && !isHook(new): // a hook is recreated for every run
 		if paths, err := c.immutable.FindChanged(old, new); err != nil {
-			add(Replacement, "", "could not be checked for immutable fields: "+err.Error())
+			add(Replacement, "could not be checked for immutable fields: "+err.Error())
 		} else if len(paths) > 0 {
 			text := "is replaced (deleted and created again) because " + paths[0] + " is immutable"
-			add(Replacement, describeGate(old, new), appendDataLoss(text, o.Key))
+			add(Replacement, appendDataLoss(text, o.Key))
 			c.review.Risks[len(c.review.Risks)-1].Field = paths[0]
 		}
 	}
 	if change := apply.CompareProviders(old, new); change != nil {
-		add(NewProvider, "", change.Describe())
+		add(NewProvider, change.Describe())
 	}
-	add(NewRights, "", risk.DescribeNewRights(old, new)...)
-	add(OpenedAccess, "", risk.DescribeOpenedAccess(old, new)...)
+	add(NewRights, risk.DescribeNewRights(old, new)...)
+	add(OpenedAccess, risk.DescribeOpenedAccess(old, new)...)
 	g.Risky = g.Risky || !new.IsZero() && (api.DependencyKind.Is(new) || api.OfferKind.Is(new))
 }
 
@@ -153,14 +153,10 @@ func (c *comparison) recordBrokenReferences(p Pair) {
 func (c *comparison) recordLeftData(p Pair) {
 	for _, d := range apply.CompareData(p.Old, p.New) {
 		source, _ := p.Old.Find(d.Source)
-		r := Risk{
+		c.review.Risks = append(c.review.Risks, Risk{
 			Category: LeftData, Object: Object{Environment: p.Environment, Key: d.Source, Pos: source.Origin.Pos},
-			Text: d.Describe() + ": " + d.Why + "; to keep using it, " + d.Hint,
-		}
-		if p.Old.ProtectData || p.New.ProtectData {
-			r.Gate = "needs --delete-claims, or an approval in sync"
-		}
-		c.review.Risks = append(c.review.Risks, r)
+			Text: "leaves the data of " + d.Store + " behind: " + d.Why + "; to keep using it, " + d.Hint,
+		})
 	}
 }
 
@@ -174,20 +170,6 @@ func (c *comparison) recordWrongImages(p Pair) {
 			Text: "is refused if the base was applied: " + w.Message + "; " + w.Hint,
 		})
 	}
-}
-
-func describeGate(old, new object.Object) string {
-	needs := "needs --allow-replace " + shellword.Quote(new.Kind()+"/"+new.Name())
-	if keep := cmp.Or(protect.FindKeepMarker(old), protect.FindKeepMarker(new)); keep != "" {
-		return needs + ", because it is marked " + keep
-	}
-	if protect.DescribeDataLoss(new.Key()) != "" && !protect.AllowsReplace(new) {
-		return needs
-	}
-	if _, hasCanary := new.Meta().Annotations[api.AnnotationCanary]; hasCanary && !protect.AllowsReplace(new) {
-		return needs + ", because its canary is skipped"
-	}
-	return ""
 }
 
 // section is a list that precedes the differences. Its lines start with a mark.
@@ -214,6 +196,7 @@ func (r *Review) listSections() []section {
 		{"The base does not render", failures},
 		{titleImages, r.formatImages()},
 		{"Incompatible versions", r.formatRisks("! ", WrongImage)},
+		{"Needs consent", r.formatConsents()},
 		{"Interruptions", r.formatInterruptions()},
 		{"Providers", r.formatRisks("! ", NewProvider)},
 		{"Data left behind", r.formatRisks("! ", LeftData)},

@@ -64,6 +64,7 @@ func IsReservedKey(key string) bool {
 
 // clientKeys are the labels and annotations with Writ's prefix that clients may set.
 var clientKeys = []string{
+	api.AnnotationAccept,
 	api.AnnotationActsFor,
 	api.AnnotationApplied,
 	api.AnnotationApprove,

@@ -36,6 +36,11 @@ const (
 	// AnnotationReplace, set to "allow" in a document, lets a plan replace the
 	// object even if that loses data.
 	AnnotationReplace = "writ.dev/replace"
+	// AnnotationAccept, set to AcceptRestart on a workload, accepts the interruption that
+	// each of its rollouts causes.
+	AnnotationAccept = "writ.dev/accept"
+	// AcceptRestart is the only value of AnnotationAccept.
+	AcceptRestart = "restart"
 	// AnnotationIgnoreFields in a document lists the paths of fields that keep
 	// their live values.
 	AnnotationIgnoreFields = "writ.dev/ignore-fields"
@@ -460,11 +465,9 @@ type ReleaseSpec struct {
 	// Canary is set while a canary of the next revision is running, and after it has
 	// failed.
 	Canary *ReleaseCanary `json:"canary,omitempty"`
-	// ProtectData is the project's setting of that name: deleting the release's claims
-	// and volumes needs explicit consent.
+	// ProtectData is set only in the records of earlier versions, and has no effect.
 	ProtectData bool `json:"protectData,omitempty"`
-	// ProtectAvailability is the environment's setting of that name: a plan that lists
-	// interruptions needs explicit consent.
+	// ProtectAvailability is set only in the records of earlier versions, and has no effect.
 	ProtectAvailability bool `json:"protectAvailability,omitempty"`
 	// PodLabel, if set, replaces the release's name in the label writ.dev/release of its
 	// pods and policies on Kubernetes. A renamed release keeps its label, so no pod restarts.

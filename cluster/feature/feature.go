@@ -91,7 +91,7 @@ var table = []Feature{
 		fields: listAnnotationFields([]api.Kind{api.Job}, "metadata", api.AnnotationActsFor),
 	},
 	{
-		Name: "edition-2027", Description: "the annotations of edition 2027",
+		Name: "edition-2027", Description: "the annotations of the defaults for workloads",
 		fields: slices.Concat(
 			listAnnotationFields(workloadKinds, "metadata", api.AnnotationSkipDefaults),
 			listAnnotationFields(workloadKinds, "spec.template.metadata", api.AnnotationValuesDigest, api.AnnotationSecretVersions),
@@ -105,6 +105,10 @@ var table = []Feature{
 	{
 		Name: "release-renames", Description: "renamed releases",
 		fields: []field{newField(api.ReleaseKind, "spec.renamedFrom"), newField(api.ReleaseKind, "spec.podLabel")},
+	},
+	{
+		Name: "accepted-restarts", Description: "the annotation " + api.AnnotationAccept,
+		fields: listAnnotationFields(workloadKinds, "metadata", api.AnnotationAccept),
 	},
 }
 

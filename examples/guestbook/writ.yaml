@@ -1,6 +1,5 @@
 # Run it with: writ up examples/guestbook
 name: guestbook
-edition: 2027
 entry: guestbook.cue
 
 # Each image is built from a Go package, without a registry. Its digest is passed

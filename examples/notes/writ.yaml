@@ -1,5 +1,4 @@
 name: notes
-edition: 2027
 images:
   notes: {context: ./app}
 kubernetes: {dependencies: enforce, hosts: any-address}

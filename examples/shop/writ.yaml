@@ -1,6 +1,5 @@
 # Run it with: writ up examples/shop --data DIR
 name: shop
-edition: 2027
 entry: shop.cue
 
 # The API is built from source. nginx, PostgreSQL and Redis are pulled.

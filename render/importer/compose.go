@@ -42,11 +42,6 @@ func (im *importer) findComposeFiles(ctx context.Context) (files []string, _ err
 	return files, nil
 }
 
-// editionSetting gives a converted project the defaults of a new one.
-const editionSetting = `# 'writ up' keeps its data, and changed files and variables restart their apps.
-edition: 2027
-`
-
 // sharePublicHosts is the part of a project file that lets copies have the dependency "*:*".
 const sharePublicHosts = `copies:
   # A copy may reach any public host on any port, like the apps ("*:*"). That includes a
@@ -65,7 +60,6 @@ func (im *importer) convertCompose(ctx context.Context, names []string) (map[str
 		return nil, err
 	}
 	maps.Copy(files, newModule())
-	files[render.ProjectFile] = append(files[render.ProjectFile], editionSetting...)
 	if r.ReachesPublicHosts {
 		files[render.ProjectFile] = append(files[render.ProjectFile], sharePublicHosts...)
 	}

@@ -382,8 +382,8 @@ func (r *Result) mergePrograms(name string, programs []why.Rendering) (e Environ
 	if err == nil {
 		e.Bundle, err = e.Bind(r.Project.listProviders(name))
 	}
-	if err == nil {
-		e.Bundle, err = e.WithEdition(r.Project.File.Edition)
+	if err == nil && r.Project.File.DescribesRelease {
+		e.Bundle, err = e.WithDefaults()
 	}
 	if err == nil {
 		e.Bundle, err = e.WithGateway(r.Project.findGateway(e.Spec))
@@ -392,13 +392,9 @@ func (r *Result) mergePrograms(name string, programs []why.Rendering) (e Environ
 		e.Bundle = new(*e.Bundle) // environments can share a program's bundle
 		e.Kubernetes = settings
 	}
-	if r.Project.File.ProtectData && e.Bundle != nil {
+	if off := r.Project.File.FindUnprotected(e.Spec); off != (render.Unprotected{}) && e.Bundle != nil {
 		e.Bundle = new(*e.Bundle)
-		e.ProtectData = true
-	}
-	if r.Project.File.ProtectsAvailability(e.Spec) && e.Bundle != nil {
-		e.Bundle = new(*e.Bundle)
-		e.ProtectAvailability = true
+		e.Unprotected = off
 	}
 	return e, err
 }

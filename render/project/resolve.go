@@ -21,8 +21,7 @@ type Purpose int
 
 // The purposes, from the most lenient to the strictest.
 const (
-	// ToInspect is for showing documents. Before [render.Edition2027], a unit's path stays a
-	// project of its own unless an environment is selected.
+	// ToInspect is for showing documents. A piece of a unit is loaded by itself.
 	ToInspect Purpose = iota
 	// ToCheck is for judging documents. A path that a unit reads stands for that unit.
 	ToCheck
@@ -30,15 +29,12 @@ const (
 	ToDeploy
 )
 
-// codeOutsideProject marks a path that is loaded without the settings of the project around it.
-const codeOutsideProject = "OutsideProject"
-
 // Resolve maps c.Path to the project that encloses it, and to the units that it stands for.
 // The result then has the project's directory in Path, and the units in Units. An empty Path
 // is the working directory, and stands for the whole project if it is no unit.
 //
 // A path that belongs to no project, or to none of its units, stays as it is. Errors in the
-// path are left to [Open]. Warnings go to c.Warn.
+// path are left to [Open].
 func Resolve(c Config, purpose Purpose) (Config, error) {
 	r, err := openEnclosing(c, purpose)
 	if r == nil || err != nil {
@@ -198,8 +194,6 @@ func (r *resolution) selectsEnvironment() bool {
 	return isNamed && len(r.project.File.Environments) > 0 && !r.isInProjectDir()
 }
 
-func (r *resolution) hasEdition() bool { return r.project.File.Edition >= render.Edition2027 }
-
 // isStandalone reports whether the path can be loaded without the project.
 func (r *resolution) isStandalone() bool {
 	return r.program != "" || detectLanguage(filepath.Join(r.project.Dir, r.name)) != ""
@@ -232,12 +226,8 @@ func (r *resolution) selectUnits(units []render.Target, isAll bool) (Config, err
 
 	// Widen maps such a path to the whole tree, which also has the programs that are no units.
 	discovers := r.program == "..." && r.purpose == ToCheck && !r.selectsEnvironment()
-	isLenient := r.purpose == ToInspect && !r.hasEdition() && !r.selectsEnvironment() && r.isStandalone()
 	switch {
 	case discovers:
-		return c, nil
-	case isLenient:
-		r.warn("is loaded without the settings that its unit has in", "select an environment, or set edition: 2027")
 		return c, nil
 	case len(c.Units) > 0 && !r.isDefault():
 		return c, ConfigError(fmt.Sprintf("%s already selects units; remove --unit, or name the project's directory", c.Path))
@@ -260,7 +250,7 @@ func (r *resolution) selectReaders(units []render.Target, isAll bool) (Config, e
 		return r.selectUnits(units, isAll)
 	case r.purpose == ToDeploy:
 		entry := filepath.Join(r.nameProjectDir(), filepath.FromSlash(units[0].Entry))
-		return r.config, diag.List{r.describe("PROJECT", "is only one file or directory of a program in", "name "+shellword.Quote(entry)+" instead")}
+		return r.config, diag.List{r.describe("is only one file or directory of a program in", "name "+shellword.Quote(entry)+" instead")}
 	}
 	return r.config, nil
 }
@@ -275,11 +265,8 @@ func (r *resolution) resolveOutsideUnits() (Config, error) {
 	switch {
 	case r.isDefault() && (namesProject || !hasProgram):
 		c.Path = r.nameProjectDir()
-	case r.purpose != ToDeploy:
-	case r.hasEdition() || r.selectsEnvironment():
-		return c, diag.List{r.describe("PROJECT", problem, hint)}
-	default:
-		r.warn("is a release of its own, without the policies and the cluster of", hint)
+	case r.purpose == ToDeploy:
+		return c, diag.List{r.describe(problem, hint)}
 	}
 	return c, nil
 }
@@ -287,18 +274,8 @@ func (r *resolution) resolveOutsideUnits() (Config, error) {
 func (r *resolution) nameProjectDir() string { return nameDir(r.project.Dir) }
 
 // describe completes a problem that ends with a preposition.
-func (r *resolution) describe(code, problem, hint string) diag.Diagnostic {
+func (r *resolution) describe(problem, hint string) diag.Diagnostic {
 	subject := cmp.Or(r.config.Path, "the working directory")
 	file := filepath.Join(r.nameProjectDir(), render.ProjectFile)
-	return diag.Diagnostic{Code: code, Message: fmt.Sprintf("%s %s project %s (%s)", subject, problem, r.project.File.Name, file), Hint: hint}
-}
-
-func (r *resolution) warn(problem, hint string) {
-	if r.config.Warn == nil {
-		return
-	}
-
-	warning := r.describe(codeOutsideProject, problem, "")
-	warning.Message += "; " + hint
-	r.config.Warn(diag.List{warning})
+	return diag.Diagnostic{Code: "PROJECT", Message: fmt.Sprintf("%s %s project %s (%s)", subject, problem, r.project.File.Name, file), Hint: hint}
 }

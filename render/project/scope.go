@@ -204,9 +204,7 @@ func isOnlyForChecks(dir string) bool {
 		return false
 	}
 
-	hasPrograms := len(file.Units)+len(file.Environments)+len(file.Images) > 0 || file.Entry != "."
-	hasRelease := file.Name != "" || file.Namespace != "" || file.Edition != 0
-	return !hasPrograms && (file.Repository != nil || (dir == string(boundary) && !hasRelease))
+	return !file.DescribesRelease && (file.Repository != nil || dir == string(boundary))
 }
 
 // nameDir returns a directory relative to the working directory, unless that would lead

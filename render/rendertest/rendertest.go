@@ -207,7 +207,7 @@ func loadBundle(ctx context.Context, p *project.Project) (b *render.Bundle, err 
 		}
 		b, err = render.Merge(targets, bundles)
 		if err == nil {
-			b, err = b.WithEdition(p.File.Edition)
+			b, err = b.WithDefaults()
 		}
 	}
 	return b, err

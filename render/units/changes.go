@@ -35,7 +35,7 @@ func (b *Before) Changes(p Program) []Use {
 	hasSameSettings := reflect.DeepEqual(t.Settings.Helm, p.Settings.Helm) &&
 		reflect.DeepEqual(t.Settings.Patches, p.Settings.Patches) &&
 		slices.Equal(t.Settings.Omitted, p.Settings.Omitted)
-	if t.Entry != p.Entry || t.Namespace != p.Namespace || t.Edition != p.Edition || !hasSameSettings {
+	if t.Entry != p.Entry || t.Namespace != p.Namespace || t.GetsDefaults != p.GetsDefaults || !hasSameSettings {
 		all = append(all, Use{Unlike, render.ProjectFile})
 	}
 	for _, name := range differing(given(t), given(p.Target)) {

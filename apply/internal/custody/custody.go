@@ -1,10 +1,9 @@
 // Package custody compares two versions of a release, and says what becomes of the data behind
-// its Dependencies on classes. Plans, sync and reviews share these rules.
+// its Dependencies on classes and on its claims. Plans, sync and reviews share these rules.
 //
 // A store is a place with data: a provisioned instance, an operator's instance or an existing
-// service. Its data is left behind if a consumer moves to another store, or if the release
-// removes the instance and retains its claims. The package reads no cluster, and understands
-// both declarations and the objects that they are compiled to for Kubernetes.
+// service. Its data is left behind if a consumer moves to another store. The package reads no
+// cluster, and understands both declarations and the objects that they are compiled to for Kubernetes.
 package custody
 
 import (
@@ -21,8 +20,7 @@ type Departure struct {
 	// IsRenamed says that the store is removed, and that its first successor uses a new
 	// instance of the same class and namespace.
 	IsRenamed bool
-	// Successors are the uses of other stores that take the place of its uses. There are none
-	// if the store is only removed.
+	// Successors are the uses of other stores that take the place of its uses.
 	Successors []Use
 }
 
@@ -37,17 +35,14 @@ func Compare(before, after []object.Object) (departures []Departure) {
 	m := matchUses(old, next)
 	for _, id := range slices.Sorted(maps.Keys(old.stores)) {
 		store := old.stores[id]
-		isRemoved := next.stores[id] == nil
-		d := Departure{Store: store, Successors: m.listSuccessors(store)}
-		if isRemoved && len(d.Successors) > 0 {
-			successor := d.Successors[0].Store
-			d.IsRenamed = old.stores[successor.id] == nil && isAlike(store.Instance, successor.Instance)
+		successors := m.listSuccessors(store)
+		if !store.mayHaveData || len(successors) == 0 {
+			continue
 		}
 
-		isAbandoned := isRemoved && store.isDeclared && !store.deletesData
-		if store.mayHaveData && (len(d.Successors) > 0 || isAbandoned) {
-			departures = append(departures, d)
-		}
+		first := successors[0].Store
+		isRenamed := next.stores[id] == nil && old.stores[first.id] == nil && isAlike(store.Instance, first.Instance)
+		departures = append(departures, Departure{Store: store, IsRenamed: isRenamed, Successors: successors})
 	}
 	return departures
 }

@@ -23,12 +23,20 @@ type Store struct {
 
 	id string
 	// isDeclared says that the store is an instance of this release.
-	isDeclared, mayHaveData, deletesData bool
-	uses                                 []Use
+	isDeclared, mayHaveData bool
+	uses                    []Use
 }
 
 // String describes the store. It is the same on both targets for an instance.
 func (s *Store) String() string { return s.id }
+
+// Key identifies a store that has uses, alike on both targets.
+func (s *Store) Key() object.Key {
+	if s.Instance != nil {
+		return s.Instance.Key()
+	}
+	return s.uses[0].Dependency
+}
 
 // Use is a Dependency on a store.
 type Use struct {
@@ -100,7 +108,6 @@ func (v *version) addDeclared(d *access.Declaration) {
 	s := v.ensureInstance(d.Spec.Class, d.Name, d.Source())
 	s.Instance = d
 	s.isDeclared = true
-	s.deletesData = d.DeletesData()
 
 	source, _ := v.state.Get(d.Source())
 	objects := access.ReadInstanceStatus(source).Provisioned
@@ -133,7 +140,6 @@ func (v *version) addGenerated(o object.Object) {
 	s.mayHaveData = s.mayHaveData || holdsData || isStateful(o.Kind())
 	if holdsData {
 		s.Source = o.Key()
-		s.deletesData = !lower.IsRetained(o)
 	}
 }
 

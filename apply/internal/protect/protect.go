@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/builtin"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
 )
@@ -63,6 +64,18 @@ func AllowsPrune(o object.Object) bool {
 	return !o.IsZero() && o.Meta().Annotations[api.AnnotationPrune] == "allow"
 }
 
+// OutlivesDocument reports whether an object is a claim or a volume that stays when it is pruned.
+// Those of an instance follow its deletionPolicy instead.
+func OutlivesDocument(o object.Object) bool {
+	isOfInstance := o.Meta().Annotations[api.AnnotationInstance] != ""
+	return (api.PersistentVolumeClaim.Is(o) || api.PersistentVolume.Is(o)) && !AllowsPrune(o) && !isOfInstance
+}
+
+// AcceptsRestart reports whether a workload consents to the interruption of its usual rollout.
+func AcceptsRestart(doc object.Object) bool {
+	return !doc.IsZero() && doc.Meta().Annotations[api.AnnotationAccept] == api.AcceptRestart
+}
+
 // IsPrunedLast reports whether o has Argo CD's sync option PruneLast.
 func IsPrunedLast(o object.Object) bool {
 	return hasOption(o.Meta().Annotations["argocd.argoproj.io/sync-options"], "PruneLast=true")
@@ -72,52 +85,30 @@ func hasOption(list, option string) bool {
 	return slices.ContainsFunc(strings.Split(list, ","), func(value string) bool { return strings.EqualFold(strings.TrimSpace(value), option) })
 }
 
-// stateless lists, by API group, the kinds that their document fully describes, other than routes.
-var stateless = map[string][]string{
-	"": {
-		"ConfigMap", "Endpoints", "Event", "LimitRange", "Pod", "PodTemplate", "ReplicationController",
-		"ResourceQuota", "Secret", "Service", "ServiceAccount",
-	},
-	"admissionregistration.k8s.io": {
-		"MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding", "MutatingWebhookConfiguration",
-		"ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding", "ValidatingWebhookConfiguration",
-	},
-	"apiregistration.k8s.io":       {"APIService"},
-	"apps":                         {"ControllerRevision", "DaemonSet", "Deployment", "ReplicaSet"},
-	"autoscaling":                  {"HorizontalPodAutoscaler"},
-	"batch":                        {"CronJob", "Job"},
-	"coordination.k8s.io":          {"Lease"},
-	"discovery.k8s.io":             {"EndpointSlice"},
-	"events.k8s.io":                {"Event"},
-	"flowcontrol.apiserver.k8s.io": {"FlowSchema", "PriorityLevelConfiguration"},
-	"networking.k8s.io":            {"IngressClass", "NetworkPolicy"},
-	"node.k8s.io":                  {"RuntimeClass"},
-	"policy":                       {"PodDisruptionBudget"},
-	"rbac.authorization.k8s.io":    {"ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding"},
-	"scheduling.k8s.io":            {"PriorityClass"},
-	"storage.k8s.io":               {"CSIDriver", "StorageClass"},
-	"cilium.io":                    {"CiliumNetworkPolicy"},
-	"monitoring.coreos.com":        {"PodMonitor", "PrometheusRule"},
-	api.Group:                      {"Dependency", "Login", "Monitor", "Offer", "Blueprint", "ServiceClass", "ServiceInstance", "Source", "Workflow"},
+// statelessGroups are the API groups of add-ons whose objects their documents fully describe.
+var statelessGroups = []string{
+	api.Group, "apiextensions.k8s.io", "apiregistration.k8s.io", "autoscaling.k8s.io", "cert-manager.io", "cilium.io",
+	"gateway.networking.k8s.io", "keda.sh", "kyverno.io", "networking.istio.io", "policy.linkerd.io", "security.istio.io",
+	"traefik.containo.us", "traefik.io",
 }
 
-// DescribeDataLoss says which data is lost if an object is deleted or replaced.
-// It returns "" only for kinds that are known to hold no data of their own.
+// statelessMonitors are such kinds of the Prometheus operator.
+var statelessMonitors = []string{"AlertmanagerConfig", "PodMonitor", "Probe", "PrometheusRule", "ScrapeConfig", "ServiceMonitor"}
+
+// DescribeDataLoss says which data is lost if an object is deleted or replaced. It returns ""
+// only for kinds that are known to hold no data of their own. The data of a StatefulSet, a
+// Namespace or a CRD is in other objects.
 func DescribeDataLoss(k object.Key) string {
-	is := func(kind api.Kind) bool { return k.Group == kind.Group && k.Kind == kind.Kind }
+	_, isBuiltIn := builtin.Namespaced(k.Group, k.Kind)
 	switch {
-	case slices.Contains(stateless[k.Group], k.Kind), reference.IsRoute(k):
-		return ""
-	case is(api.PersistentVolumeClaim):
+	case k == api.PersistentVolumeClaim.Key(k.Namespace, k.Name):
 		return "the data on its volume is lost, unless the volume's reclaim policy is Retain"
-	case is(api.PersistentVolume):
+	case k == api.PersistentVolume.Key("", k.Name):
 		return "the data on it is lost, unless its reclaim policy is Retain"
-	case is(api.StatefulSet):
-		return "its pods stop, and data that they keep outside retained claims is lost"
-	case is(api.Namespace):
-		return "all data in the namespace is lost"
-	case is(api.Definition):
-		return "the data of all its custom resources is lost"
+	case isBuiltIn, slices.Contains(statelessGroups, k.Group), reference.IsRoute(k):
+		return ""
+	case k.Group == "monitoring.coreos.com" && slices.Contains(statelessMonitors, k.Kind):
+		return ""
 	}
 	return "any data that it holds or manages is lost"
 }

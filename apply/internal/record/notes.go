@@ -18,6 +18,8 @@ import (
 const (
 	// AnnotationFacts has the facts that the project stated, as JSON.
 	AnnotationFacts = "writ-facts"
+	// AnnotationUnprotected has the protections that the project turned off, as JSON.
+	AnnotationUnprotected = "writ-unprotected"
 	// AnnotationWarnings has a digest of each standing warning of the last apply.
 	AnnotationWarnings = "writ-warnings"
 )
@@ -33,6 +35,14 @@ func ReadFacts(release object.Object) (stated render.Facts) {
 	return stated
 }
 
+// ReadUnprotected returns the protections that are off in a Release, which may be zero.
+func ReadUnprotected(release object.Object) (off render.Unprotected) {
+	if !release.IsZero() {
+		_ = json.Unmarshal([]byte(release.Meta().Annotations[AnnotationUnprotected]), &off) // damaged text turns nothing off
+	}
+	return off
+}
+
 // ListRepeated returns the warnings that a Release, which may be zero, has recorded.
 func ListRepeated(release object.Object, warnings []string) []string {
 	if release.IsZero() {
@@ -43,8 +53,8 @@ func ListRepeated(release object.Object, warnings []string) []string {
 	return slices.DeleteFunc(slices.Clone(warnings), func(text string) bool { return !slices.Contains(recorded, digestWarning(text)) })
 }
 
-// AddNotes returns a Release with the stated facts and the standing warnings of an apply.
-func AddNotes(release object.Object, stated render.Facts, warnings []string) (object.Object, error) {
+// AddNotes returns a Release with the stated facts, the protections and the standing warnings of an apply.
+func AddNotes(release object.Object, stated render.Facts, off render.Unprotected, warnings []string) (object.Object, error) {
 	decoded, err := api.Decode[api.Release](release)
 	if err != nil {
 		return release, err
@@ -58,21 +68,22 @@ func AddNotes(release object.Object, stated render.Facts, warnings []string) (ob
 	typed := *decoded
 	typed.Annotations = map[string]string{}
 	maps.Copy(typed.Annotations, decoded.Annotations)
-	typed.Annotations[AnnotationFacts] = formatFacts(stated)
+	typed.Annotations[AnnotationFacts] = formatNote(stated)
+	typed.Annotations[AnnotationUnprotected] = formatNote(off)
 	typed.Annotations[AnnotationWarnings] = strings.Join(digests, ",")
 	maps.DeleteFunc(typed.Annotations, func(name, value string) bool {
-		return value == "" && (name == AnnotationFacts || name == AnnotationWarnings)
+		return value == "" && (name == AnnotationFacts || name == AnnotationUnprotected || name == AnnotationWarnings)
 	})
 	return api.Encode(api.ReleaseKind, &typed)
 }
 
 // HasFacts reports whether a Release has recorded exactly these statements.
 func HasFacts(release object.Object, stated render.Facts) bool {
-	return formatFacts(ReadFacts(release)) == formatFacts(stated)
+	return formatNote(ReadFacts(release)) == formatNote(stated)
 }
 
-func formatFacts(stated render.Facts) string {
-	text, _ := json.Marshal(stated) // strings always encode
+func formatNote[T render.Facts | render.Unprotected](note T) string {
+	text, _ := json.Marshal(note) // strings and Booleans always encode
 	if string(text) == "{}" {
 		return ""
 	}

@@ -297,8 +297,6 @@ func (r *Release) Matches(spec api.ReleaseSpec, finished []object.Key) bool {
 	inventory := slices.DeleteFunc(slices.Clone(r.Spec.Inventory), func(i api.InventoryItem) bool { return slices.Contains(finished, ItemKey(i)) })
 	return r.Spec.Digest == spec.Digest &&
 		r.Spec.PendingHooks == spec.PendingHooks &&
-		r.Spec.ProtectData == spec.ProtectData &&
-		r.Spec.ProtectAvailability == spec.ProtectAvailability &&
 		slices.Equal(inventory, spec.Inventory) &&
 		maps.Equal(r.Spec.AlertOrigins, spec.AlertOrigins) &&
 		maps.Equal(r.Spec.Inputs, spec.Inputs)

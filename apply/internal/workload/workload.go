@@ -63,3 +63,40 @@ func FindOrdinals(s *appsv1.StatefulSet) (first, end int) {
 func FormatClaimName(template string, s *appsv1.StatefulSet, ordinal int) string {
 	return fmt.Sprintf("%s-%s-%d", template, s.Name, ordinal)
 }
+
+// maxOrdinals is more than the pods that a cluster can have.
+const maxOrdinals = 200_000
+
+// ListClaims returns the claims that the pods of a workload mount. o may be zero, or no workload.
+func ListClaims(o object.Object) (claims []object.Key) {
+	pod, _ := ReadPods(o)
+	if pod == nil {
+		return nil
+	}
+
+	for _, v := range pod.Volumes {
+		if v.PersistentVolumeClaim != nil {
+			claims = append(claims, api.PersistentVolumeClaim.Key(o.Namespace(), v.PersistentVolumeClaim.ClaimName))
+		}
+	}
+	return append(claims, ListTemplateClaims(o)...)
+}
+
+// ListTemplateClaims returns the claims that a StatefulSet's templates give its replicas.
+func ListTemplateClaims(o object.Object) (claims []object.Key) {
+	if !api.StatefulSet.Is(o) {
+		return nil
+	}
+	set, err := api.Decode[appsv1.StatefulSet](o)
+	if err != nil {
+		return nil
+	}
+
+	first, end := FindOrdinals(set)
+	for n := first; n < min(end, first+maxOrdinals); n++ {
+		for _, template := range set.Spec.VolumeClaimTemplates {
+			claims = append(claims, api.PersistentVolumeClaim.Key(set.Namespace, FormatClaimName(template.Name, set, n)))
+		}
+	}
+	return claims
+}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -25,6 +24,10 @@ func (a *app) applyCmd() *cobra.Command {
 		Long: `Plan DIR (default: the current directory) against the cluster, show the plan, ask for
 confirmation, and apply each stage as one transaction. Then wait for readiness. Ctrl-C stops
 waiting but does not roll back.
+
+Each risk that the plan lists needs consent by name: deleted data, a move to other storage, an
+interruption, a caller that is cut off, or a mass deletion. Answer the question at a terminal,
+or pass --accept. Claims that the documents no longer have are kept.
 
 Before any change, built images are pushed to the registry in writ.yaml, or without one
 uploaded to Writ's cluster.
@@ -138,7 +141,6 @@ a policy or to move a Service. An apply waits that long before it relies on eith
 	f.StringVar(&checksum, "checksum", "", "expected checksum of the plan")
 	f.BoolVar(&o.RollbackOnFailure, "rollback-on-failure", false, "restore the previous revision of an environment that does not become ready")
 	registerCommitFlags(cmd, &o)
-	registerInterruptionFlag(cmd, &o)
 	registerCopyFlags(cmd, &request)
 	f.Var((*ageValue)(&request.Lifetime), "expires", "how long the copy lasts after this apply, such as 12h or 3d; 0 means for ever")
 	f.Lookup("expires").DefValue = "7d"
@@ -148,33 +150,12 @@ a policy or to move a Service. An apply waits that long before it relies on eith
 
 func registerCommitFlags(cmd *cobra.Command, o *deploy.Options) {
 	f := cmd.Flags()
-	f.BoolVar(&o.DeleteClaims, "delete-claims", false, deleteClaimsUsage)
-	f.BoolVar(&o.AllowCutOffs, "allow-cut-offs", false, "on Kubernetes, apply policies that cut off the known callers which the plan lists")
-	f.Var(&optionalInt{&o.MaxDeletes}, "allow-deletes", "maximum number of objects to prune or replace; 0 means none (default: refuse to delete all or most of a release)")
-	aliasFlag(cmd, "allow-deletes", "max-deletes")
-	f.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
+	registerAcceptFlag(cmd, &o.Accept)
+	f.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation; this accepts no risk")
 	f.BoolVar(&o.NoWait, "no-wait", false, "do not wait for readiness")
 	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait for readiness, and for each hook")
 }
 
-func registerInterruptionFlag(cmd *cobra.Command, o *deploy.Options) {
-	cmd.Flags().BoolVar(&o.AllowInterruptions, "allow-interruptions", false, "allow the interruptions that the plan lists, in spite of protectAvailability in writ.yaml")
-}
-
-// optionalInt is a flag that tells an explicit 0 from its absence.
-type optionalInt struct{ value **int }
-
-func (*optionalInt) Type() string { return "int" }
-
-func (o *optionalInt) String() string {
-	if *o.value == nil {
-		return ""
-	}
-	return strconv.Itoa(**o.value)
-}
-
-func (o *optionalInt) Set(text string) error {
-	n, err := strconv.Atoi(text)
-	*o.value = &n
-	return err
+func registerAcceptFlag(cmd *cobra.Command, names *[]string) {
+	cmd.Flags().StringArrayVar(names, "accept", nil, "accept the risk with this `name`, as the plan prints it (repeatable)")
 }

@@ -119,7 +119,7 @@ func (a *app) deleteCopies(cmd *cobra.Command, args []string, d copyDeletion, o 
 	if len(args) > 0 || d.expired && cmd.Flags().Changed("copy") {
 		return terminal.UsageError("pass only one of a release, --copy and --expired")
 	}
-	if err := rejectFlags(cmd, "--%s cannot be used with copies", "namespace", "orphan"); err != nil {
+	if err := rejectFlags(cmd, "--%s cannot be used with copies", "namespace", "orphan", "claim"); err != nil {
 		return err
 	}
 

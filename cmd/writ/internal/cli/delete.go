@@ -8,12 +8,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
 )
 
 func (a *app) deleteCmd() *cobra.Command {
 	var o deploy.Options
 	var deletion copyDeletion
+	var claim string
 	cmd := &cobra.Command{
 		Use:   "delete [RELEASE]",
 		Short: "Delete a release and its objects",
@@ -23,6 +25,8 @@ Its pre-delete and post-delete hooks run before and after that.
 Objects with a keep annotation are orphaned. Objects created by others are kept, as are
 the namespaces that contain them. List releases with 'writ history -A'.
 With --env, RELEASE defaults to that environment's.
+
+Claims stay with their data, and the plan lists them. --claim deletes one unused claim and its data.
 
 --copy removes a temporary copy of an environment, with its namespace and data, and --expired
 all copies that are past their expiry. With --env, only that environment's copies count.
@@ -38,6 +42,7 @@ The keep annotations are:
   kustomize.toolkit.fluxcd.io/reconcile: disabled`,
 		Example: `  writ delete shop-dev -n shop-dev
   writ delete shop --orphan --yes    # delete the release but keep its objects
+  writ delete --claim uploads -n shop
   writ delete --env staging --copy pr-12
   writ delete --expired --yes`,
 		ValidArgsFunction: a.completeFirstName(api.ReleaseKind),
@@ -55,6 +60,10 @@ The keep annotations are:
 				return err
 			}
 
+			if cmd.Flags().Changed("claim") {
+				return a.deleteClaim(cmd, args, claim, o)
+			}
+
 			if o.Release, err = a.cluster.ResolveRelease(args); err != nil {
 				return err
 			}
@@ -68,7 +77,8 @@ The keep annotations are:
 		},
 	}
 	f := cmd.Flags()
-	f.BoolVar(&o.DeleteClaims, "delete-claims", false, deleteClaimsUsage)
+	f.StringVar(&claim, "claim", "", "delete this unused claim and its data, instead of a release")
+	registerAcceptFlag(cmd, &o.Accept)
 	a.namespaceFlag(cmd, &o.Namespace)
 	f.BoolVar(&o.Orphan, "orphan", false, "orphan the objects and delete only the release record")
 	f.BoolVar(&o.SkipHooks, "no-hooks", false, "do not run pre-delete and post-delete hooks")
@@ -79,4 +89,17 @@ The keep annotations are:
 	a.outputFlag(cmd, &o.Output)
 	a.targetFlag(cmd)
 	return cmd
+}
+
+func (a *app) deleteClaim(cmd *cobra.Command, args []string, name string, o deploy.Options) error {
+	if len(args) > 0 || name == "" {
+		return terminal.UsageError("pass either a release, or --claim with the name of a claim")
+	}
+
+	c, err := a.cluster.ConnectToNamespace(cmd.Context(), &o.Namespace)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return c.DeleteClaim(cmd.Context(), name, o)
 }

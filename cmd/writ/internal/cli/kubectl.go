@@ -60,7 +60,11 @@ var kubectlFlags = []struct{ commands, flags, hint string }{
 	{"apply,plan,up,render,check,lint,test,import", "-f --filename -k --kustomize", "pass the path as an argument: 'writ CMD PATH'"},
 	{"apply,plan,render,check", "-R --recursive", "use 'writ CMD DIR/...'"},
 	{"apply,plan", "--prune --server-side", "Writ always prunes, and always uses server-side apply"},
-	{"apply,plan,rollback", "--force-conflicts --force", "use --force-field all for conflicts, --adopt for existing objects, or --allow-replace KIND/NAME"},
+	{"apply,plan,rollback", "--force-conflicts --force", "use --force-field all for conflicts, --adopt for existing objects, or --accept for a risk"},
+	{
+		"apply,plan,rollback,delete,up", "--delete-claims --allow-deletes --max-deletes --allow-replace --allow-cut-offs --allow-interruptions",
+		"remove it; a plan lists its risks, and --accept NAME accepts one",
+	},
 	{"apply,rollback,delete", "--wait", "Writ waits by default"},
 	{"apply,plan", "-l --selector", "a release is applied as a whole; select an environment with --env"},
 	{"check,lint,test", "-n --namespace", "set namespace in writ.yaml"},

@@ -118,7 +118,6 @@ func registerPlanFlags(cmd *cobra.Command, o *apply.Options) {
 	f := cmd.Flags()
 	f.BoolVar(&o.Adopt, "adopt", false, "adopt existing objects and their fields from kubectl, Helm or another release")
 	f.StringArrayVar(&o.ForceFields, "force-field", nil, "force ownership of a conflicting field, such as .spec.replicas, or all (repeatable)")
-	f.StringArrayVar(&o.AllowReplace, "allow-replace", nil, allowReplaceUsage)
 	f.BoolVar(&o.SkipCanaries, "skip-canaries", false, "replace pods without running their canaries")
 	f.IntVar(&o.KeepRevisions, "keep-revisions", 10, "number of revisions to keep in the history")
 	f.BoolVar(&o.Orphan, "orphan", false, "orphan objects removed from the configuration instead of pruning them")
@@ -129,7 +128,3 @@ func registerPlanFlags(cmd *cobra.Command, o *apply.Options) {
 func registerRevokeFlag(cmd *cobra.Command, o *apply.Options) {
 	cmd.Flags().BoolVar(&o.RevokeNow, "revoke-now", false, "end the access of a removed Dependency at once, even for old pods that are still being replaced")
 }
-
-const allowReplaceUsage = "allow deleting and recreating `KIND/NAME` even if that loses its data or stops its pods (repeatable)"
-
-const deleteClaimsUsage = "allow deleting claims and volumes, or leaving the data of an instance behind, in spite of protectData in writ.yaml"

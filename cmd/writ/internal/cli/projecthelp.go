@@ -17,11 +17,6 @@ func projectTopic() *cobra.Command {
 programs and environments. Each environment is a separate release. All fields are optional:
 
   name: shop
-  edition: 2027                            # apps drain and get a readiness check; changed
-                                           # ConfigMaps and Secrets restart their readers;
-                                           # writ up keeps data between runs;
-                                           # render takes the environment's target, and
-                                           # --unit leaves the other units installed
   namespace: shop                          # default namespace
   inputs: {registry: registry.example}     # available to every program
   units:                                   # the programs; for just one, use entry: app
@@ -62,9 +57,9 @@ programs and environments. Each environment is a separate release. All fields ar
   policies: [policies/base.yaml]           # CEL rules or CUE definitions, for writ check; or
                                            # example.com/lib/policies.yaml, of a CUE module
   schemas: [crds]                          # CRDs for validating custom resources
-  protectData: true                        # deleting data or leaving it behind needs --delete-claims
-  protectAvailability: true                # a plan with interruptions needs --allow-interruptions,
-                                           # or approval in sync; an environment can override it
+  protectData: false                       # deleting data or leaving it behind needs no consent
+  protectAvailability: false               # an interruption needs no consent; both default to
+                                           # true, and an environment can override them
   modcache: .cue-cache                     # CUE module cache, in the layout of CUE_CACHE_DIR
   jpath: [jsonnet]                         # Jsonnet import paths, searched before lib and vendor
   jsonnet: writ                            # the Jsonnet evaluator; or go-jsonnet, which is slower
@@ -141,7 +136,7 @@ a list item or the object; "$patch: replace" turns merging off.
 A patch must match an object in each environment that it applies to, unless it is optional.
 If an entry stands for several programs, one of them must have the object; that is checked
 when all of them are rendered. Patches see what the unit renders, including the objects of
-library apps, but not the edition's defaults or what a class provisions. A patch file is
+library apps, but not Writ's defaults or what a class provisions. A patch file is
 never rendered as a manifest. An object that SOPS has encrypted can only be deleted.
 
 An entry of copies.share may contain *, and lets a copy use:

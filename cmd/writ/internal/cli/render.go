@@ -63,7 +63,7 @@ the sources. --provenance=chains is slower and also records how each value was c
 			if err != nil {
 				return err
 			}
-			if err := export.selectTarget(a.ui, p); err != nil {
+			if err := export.selectTarget(p); err != nil {
 				return err
 			}
 			if p.Namespace == "" {
@@ -102,14 +102,14 @@ type exportFlags struct {
 }
 
 func (f *exportFlags) register(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.target, "target", "", "cluster type: writ, or kube to compile Writ's kinds to Kubernetes objects (default: with edition 2027 the environment's target, or writ)")
+	cmd.Flags().StringVar(&f.target, "target", "", "cluster type: writ, or kube to compile Writ's kinds to Kubernetes objects (default: the environment's target, or writ)")
 	cmd.Flags().StringVar(&f.seedFile, "seed-file", "", "with --target kube, a secret file that generated credentials and the versions of Secrets are derived from")
 	cmd.Flags().StringVar(&f.namespace, "default-namespace", "", "with --target kube, the namespace for a project that names none")
 	_ = cmd.RegisterFlagCompletionFunc("target", cobra.FixedCompletions([]string{"writ", "kube"}, cobra.ShellCompDirectiveNoFileComp))
 }
 
 // selectTarget validates the flags, and without --target takes that of each environment.
-func (f *exportFlags) selectTarget(ui *terminal.Printer, p *project.Project) error {
+func (f *exportFlags) selectTarget(p *project.Project) error {
 	if f.target != "" && f.target != "writ" && f.target != "kube" {
 		return terminal.Usagef("--target %s: want writ or kube", f.target)
 	}
@@ -117,12 +117,8 @@ func (f *exportFlags) selectTarget(ui *terminal.Printer, p *project.Project) err
 	p.RenderFor = check.Target(f.target)
 	selected, _ := p.File.Selected(p.Environments) // loading reports the error
 	for _, e := range selected {
-		switch {
-		case f.target != "" || e.Target != "kube":
-		case p.File.Edition >= render.Edition2027:
+		if f.target == "" && e.Target == "kube" {
 			f.exported = append(f.exported, e.Name)
-		default:
-			ui.Warnf("environment %s has the target kube, but Writ's kinds are not compiled for it; pass --target kube, or set edition: 2027", e.Name)
 		}
 	}
 

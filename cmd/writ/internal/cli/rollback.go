@@ -23,6 +23,7 @@ func (a *app) rollbackCmd() *cobra.Command {
 The default is the revision before the last apply, or the newest earlier revision if that
 revision has failed. The rollback creates a new revision. History contains no Secret
 values, so they are left unchanged. Deleted Secrets are skipped and listed in the plan.
+Its interruptions need no consent, but its other risks do.
 With --env, RELEASE defaults to that environment's.`,
 		Example: `  writ rollback shop
   writ rollback -e prod 41
@@ -68,7 +69,6 @@ With --env, RELEASE defaults to that environment's.`,
 	f.StringVar(&out, "out", "", "save the plan to this file without applying it")
 	f.BoolVar(&o.TrustHistory, "trust-history", false, "restore the revision even if Writ cannot verify that its author had the rights for these changes")
 	registerCommitFlags(cmd, &o)
-	registerInterruptionFlag(cmd, &o)
 	return cmd
 }
 

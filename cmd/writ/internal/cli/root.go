@@ -65,6 +65,7 @@ func Main(args []string, stdout, stderr *os.File) int {
 		return a.report(hello.Serve(ctx, stdout))
 	}
 	a.cluster.UI = a.ui
+	a.ui.Arguments = args
 	defer a.workers.Wait()
 	root := a.root()
 	root.SetArgs(args)

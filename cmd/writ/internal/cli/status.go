@@ -27,7 +27,8 @@ Other problems change the exit code only with --strict.
 On Kubernetes, check the server, the nodes, the releases and their workloads, the sync
 controller and the observer.
 
-On both, AccessKept says that a failed rollout keeps removed access open.
+On both, list the claims that nothing mounts. AccessKept says that a failed rollout keeps
+removed access open.
 
 On Writ's cluster, each other check is also an alert. Those with a * are critical:
   servers       NoQuorum*, ServerUnreachable*, ServerLagging, ServerDiskLow,

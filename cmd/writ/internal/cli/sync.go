@@ -260,7 +260,7 @@ func (a *app) addSource(ctx context.Context, s *api.Source, mayUpdate bool, f sy
 	defer c.Close()
 
 	if s.Namespace == "" {
-		s.Namespace, err = gitops.PlaceSource(ctx, a.cluster, c, s, mayUpdate)
+		s.Namespace, err = gitops.PlaceSource(ctx, c, s, mayUpdate)
 		if err != nil {
 			return err
 		}

@@ -36,8 +36,8 @@ Service, and WRIT_URL if there is only one HTTP(S) URL or only one address. The 
 without data and keeps none, unless --data is set. It has a cluster of its own, so the project
 may be up meanwhile. If the application does not become ready, the exit code is 1.
 
-The URLs stay the same between runs. With edition 2027 in writ.yaml, so does the data of each
-environment, until --reset or --delete-data deletes it. Without the edition, only --data keeps it.
+The URLs stay the same between runs. So does the data of each environment, until --reset or
+--delete-data deletes it. Claims that the project no longer has are kept too.
 
 Requires Linux, but neither root nor a daemon.
 Where the machine forbids pods, print the fix, run only the control plane, and exit with 1.
@@ -108,7 +108,7 @@ it.`,
 	}
 
 	f := cmd.Flags()
-	f.StringVar(&o.Data, "data", "", "persist cluster state and volumes in this directory (default: with edition 2027 in the state directory, or else not at all)")
+	f.StringVar(&o.Data, "data", "", "persist cluster state and volumes in this directory (default: in the state directory)")
 	f.BoolVar(&o.Reset, "reset", false, "delete the data of earlier runs, and start afresh")
 	f.BoolVar(&o.DeleteData, "delete-data", false, "delete the data of earlier runs, and exit")
 	f.StringVar(&o.Listen, "listen", "127.0.0.1:0", "address to serve the API on; port 0 picks a free port")
@@ -128,10 +128,7 @@ it.`,
 	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "how long to wait for readiness")
 	f.BoolVar(&o.UntilReady, "until-ready", false, "clean up and exit once the application is ready")
 	f.BoolVarP(&o.Watch, "watch", "w", false, "build, plan and apply again on each save")
-	f.Var(&optionalInt{&o.MaxDeletes}, "allow-deletes", "maximum number of objects that one apply may prune or replace (default: a save may not delete all or most of the release)")
-	aliasFlag(cmd, "allow-deletes", "max-deletes")
-	f.BoolVar(&o.DeleteClaims, "delete-claims", false, "with kept data or --watch, prune PersistentVolumeClaims removed from the project, and their data")
-	f.StringArrayVar(&o.AllowReplace, "allow-replace", nil, allowReplaceUsage)
+	registerAcceptFlag(cmd, &o.Accept)
 
 	f.StringVar(&a.cluster.Context, "context", "", "run a temporary copy in this kubeconfig context, instead of in a local cluster")
 	a.completeContext(cmd)
@@ -184,8 +181,6 @@ func completeContextOptions(o contextup.Options, common localcluster.Options) co
 	o.Watch = common.Watch
 	o.Command = common.Command
 	o.UntilReady = common.UntilReady
-	o.DeleteClaims = common.DeleteClaims
-	o.AllowReplace = common.AllowReplace
-	o.MaxDeletes = common.MaxDeletes
+	o.Accept = common.Accept
 	return o
 }

@@ -35,6 +35,8 @@ type Change struct {
 	project *project.Project // nil if nothing was rendered
 	// began is when planning began, plus the time spent waiting for confirmation.
 	began time.Time
+	// answered names the risks that the user has accepted at the terminal.
+	answered []string
 
 	// The rest is set by Commit.
 	run     *apply.Run
@@ -105,10 +107,10 @@ func (c *Cluster) planSelection(ctx context.Context, p *project.Project, e proje
 		return change, err
 	}
 
-	if selection == nil {
-		change.warnOfPrunedUnits()
-	} else if err := selection.checkPlan(p, e, change.Plan); err != nil {
-		return change, err
+	if selection != nil {
+		if err := selection.checkPlan(p, e, change.Plan); err != nil {
+			return change, err
+		}
 	}
 	return change, change.planBuiltImages(ctx, e.Spec.Name)
 }
@@ -166,18 +168,15 @@ func (c *Cluster) explainPlanError(err error) error {
 // Options control how a plan is made, confirmed and applied.
 type Options struct {
 	apply.Options
-	MaxDeletes  *int
 	Output      string
 	Yes, NoWait bool
 	Timeout     time.Duration
 	// RollbackOnFailure restores the previous revision if the apply does not become ready.
 	RollbackOnFailure bool
-	// DeleteClaims is apply.Consent.DeleteData.
-	DeleteClaims bool
-	// AllowCutOffs is apply.Consent.CutOff.
-	AllowCutOffs bool
-	// AllowInterruptions is apply.Consent.Interrupt.
-	AllowInterruptions bool
+	// Accept is apply.CommitOptions.Accept.
+	Accept []string
+	// Waived are the kinds of risk that need no consent, because the target is disposable.
+	Waived []apply.RiskKind
 	// FailsOnCrashLoop ends the wait before its timeout if a workload keeps crashing.
 	FailsOnCrashLoop bool
 	// HidePlan prints neither the plan nor the result of a deletion.
@@ -263,8 +262,7 @@ func (c *Cluster) DeleteRelease(ctx context.Context, o Options) error {
 	ui := c.ui
 	change.printPlan(o)
 
-	consent := apply.Consent{MaxDeletes: new(-1), DeleteData: o.DeleteClaims}
-	if err := change.Plan.CheckConsent(consent); err != nil { // before prompting
+	if err := change.obtainConsent(o); err != nil {
 		return err
 	}
 	if !o.Yes {
@@ -272,7 +270,7 @@ func (c *Cluster) DeleteRelease(ctx context.Context, o Options) error {
 			return err
 		}
 	}
-	revision, err := change.Commit(ctx, o, consent)
+	revision, err := change.Commit(ctx, o)
 	if err != nil {
 		return err
 	}

@@ -40,7 +40,7 @@ type part struct {
 
 // isPart reports whether the rest of the release must stay as it is.
 func isPart(p *project.Project) bool {
-	return p.Part != "" || (len(p.Units) > 0 && p.File.Edition >= render.Edition2027)
+	return p.Part != "" || len(p.Units) > 0
 }
 
 // widenSelection adds the installed units to those that p selects.
@@ -245,11 +245,4 @@ func isSourceOf(p *project.Project, programs []why.Rendering, file string) bool 
 		}
 	}
 	return false
-}
-
-// warnOfPrunedUnits is for --unit before the edition, which plans only the selected units.
-func (c *Change) warnOfPrunedUnits() {
-	if len(c.project.Units) > 0 && c.Plan.Count(apply.Delete) > 0 {
-		c.warn("--unit prunes the objects of the other units; name the unit's directory instead, or set edition: 2027")
-	}
 }

@@ -95,34 +95,6 @@ func (c *Change) printPlan(o Options) {
 	}
 }
 
-// Consent returns what the options allow a plan to do.
-func (o Options) Consent() apply.Consent {
-	return apply.Consent{MaxDeletes: o.MaxDeletes, Replace: o.AllowReplace, DeleteData: o.DeleteClaims, CutOff: o.AllowCutOffs, Interrupt: o.AllowInterruptions}
-}
-
-// CheckClaimsStay fails if the plan deletes claims, unless that is allowed. It is for plans that
-// nobody confirms.
-func (c *Change) CheckClaimsStay(mayDelete bool) error {
-	if claims := c.Plan.DeletedClaims(); len(claims) > 0 && !mayDelete {
-		return diag.List{{
-			Code: "DELETES", Message: fmt.Sprintf("nothing was applied: the plan deletes %v, which may hold data; restore that part of the project, or pass --delete-claims", claims),
-		}}
-	}
-	return nil
-}
-
-// Confirm prints the plan, and returns an error unless the options and the user allow it.
-func (c *Change) Confirm(o Options) error {
-	c.printPlan(o)
-	if err := c.Plan.CheckConsent(o.Consent()); err != nil { // before prompting
-		return c.project.Locate(err)
-	}
-	if (c.Plan.Asks() || c.pushesImages()) && !o.Yes {
-		return c.ui.Confirm("apply this plan to " + c.name + "?")
-	}
-	return nil
-}
-
 func (c *Change) confirmAndCommit(ctx context.Context, o Options) (out outcome, err error) {
 	out = outcome{Cluster: c.name, Plan: c.Plan, Status: statusNotApplied}
 	asked := time.Now()
@@ -135,7 +107,7 @@ func (c *Change) confirmAndCommit(ctx context.Context, o Options) (out outcome, 
 		return out, err
 	}
 	c.announces = true
-	out.Revision, err = c.Commit(ctx, o, o.Consent())
+	out.Revision, err = c.Commit(ctx, o)
 	out.ReleaseRevision = c.Revision()
 	switch {
 	case c.run == nil || c.run.Result == nil:
@@ -152,7 +124,7 @@ func isUnchanged(p *apply.Plan) bool { return p.Empty() && p.Record == nil }
 
 // Commit runs the stages up to the commit without asking, and returns the cluster's
 // new revision. Finish runs the others.
-func (c *Change) Commit(ctx context.Context, o Options, consent apply.Consent) (uint64, error) {
+func (c *Change) Commit(ctx context.Context, o Options) (uint64, error) {
 	settle, err := readPause("WRIT_SETTLE")
 	if err != nil {
 		return 0, err
@@ -171,8 +143,10 @@ func (c *Change) Commit(ctx context.Context, o Options, consent apply.Consent) (
 				c.printCanaryLogs(ctx, p.Key)
 			}
 		},
-		CommitOptions: apply.CommitOptions{Bundle: c.bundle, Server: c.server, KeepRevisions: o.KeepRevisions, Consent: &consent},
-		Report:        c.reportStage,
+		CommitOptions: apply.CommitOptions{
+			Bundle: c.bundle, Server: c.server, KeepRevisions: o.KeepRevisions, Accept: c.listAccepted(o), Command: c.formatCommand(),
+		},
+		Report: c.reportStage,
 	}
 	options.Hooks = &apply.HookOptions{Timeout: o.Timeout, Progress: func(p apply.Progress) {
 		c.crashes.addObject(p.Key)

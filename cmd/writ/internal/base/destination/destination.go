@@ -47,7 +47,7 @@ type Request struct {
 // Connect returns a client for the requested cluster, and the warnings about its choice.
 func Connect(r Request) (c *client.Connection, warnings []string, err error) {
 	if r.Target != check.Kubernetes && r.Kubeconfig == "" && len(client.KubeconfigFromEnv()) == 0 {
-		r.Kubeconfig, warnings, err = r.findWritKubeconfig()
+		r.Kubeconfig, err = r.findWritKubeconfig()
 		if err != nil {
 			return nil, nil, err
 		}
@@ -82,34 +82,31 @@ func Connect(r Request) (c *client.Connection, warnings []string, err error) {
 
 // findWritKubeconfig returns the kubeconfig of the running `writ up`. It returns "", which
 // means ~/.kube/config, if the requested cluster is only there.
-func (r Request) findWritKubeconfig() (kubeconfig string, warnings []string, _ error) {
+func (r Request) findWritKubeconfig() (kubeconfig string, _ error) {
 	running, err := host.ListLocalClusters()
 	if err != nil {
-		return "", nil, err
+		return "", err
 	}
 
-	local, warning, err := findLocal(running, r.Dir)
+	local, err := findLocal(running, r.Dir)
 	namesCluster := r.Context != "" || len(r.Pins) > 0
 	if namesCluster && (err != nil || !r.isServedBy(local)) && r.isServedBy("") {
-		return "", nil, nil
+		return "", nil
 	}
 	if err != nil && r.Context != "" {
-		return "", nil, diag.List{{
+		return "", diag.List{{
 			Code: code, Message: fmt.Sprintf("context %q is not in ~/.kube/config", r.Context),
 			Hint: "correct --context, or name a kubeconfig that has it with --kubeconfig",
 		}}
 	}
 	if err != nil && len(r.Pins) > 0 {
-		return "", nil, diag.List{{
+		return "", diag.List{{
 			Code: code, Pos: r.Pins[0].Pos, Hint: "add that cluster there, or name a kubeconfig that has it with --kubeconfig",
 			Message: fmt.Sprintf("the environment requires %s, which is not in ~/.kube/config", r.Pins[0]),
 		}}
 	}
 
-	if warning != "" {
-		warnings = []string{warning}
-	}
-	return local, warnings, err
+	return local, err
 }
 
 // isServedBy reports whether a kubeconfig has the context of the flag, or else one for the pins.

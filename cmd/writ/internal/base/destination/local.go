@@ -16,15 +16,14 @@ import (
 )
 
 // findLocal returns the kubeconfig of the running writ up that belongs to dir, or else to the
-// working directory. If neither has one, it returns the only other cluster, with a warning
+// working directory. If neither has one, it returns the only other cluster, which is an error
 // inside a project.
-func findLocal(running []host.LocalCluster, dir string) (kubeconfig, warning string, _ error) {
+func findLocal(running []host.LocalCluster, dir string) (kubeconfig string, _ error) {
 	home := ""
 	for _, anchor := range []string{host.ResolveDir(dir), host.ResolveDir(".")} {
 		own := listOwnClusters(running, anchor)
 		if len(own) > 0 {
-			kubeconfig, err := selectOnly(own)
-			return kubeconfig, "", err
+			return selectOnly(own)
 		}
 
 		if root, isInProject := render.ProjectRoot(anchor); isInProject {
@@ -35,15 +34,13 @@ func findLocal(running []host.LocalCluster, dir string) (kubeconfig, warning str
 
 	kubeconfig, err := selectOnly(running)
 	if err != nil || home == "" || running[0].Dir == "" {
-		return kubeconfig, "", err
+		return kubeconfig, err
 	}
 
-	problem := fmt.Sprintf("no cluster is running for the project in %s, only the cluster of %s", home, running[0].Dir)
-	choice := "--kubeconfig " + shellword.Quote(kubeconfig)
-	if file, err := render.LoadProject(home); err == nil && file.Edition >= render.Edition2027 {
-		return "", "", diag.List{{Code: code, Message: problem, Hint: "run 'writ up', or choose the other cluster with " + choice}}
-	}
-	return kubeconfig, problem + "; using that cluster, which needs " + choice + " with edition 2027", nil
+	return "", diag.List{{
+		Code: code, Message: fmt.Sprintf("no cluster is running for the project in %s, only the cluster of %s", home, running[0].Dir),
+		Hint: "run 'writ up', or choose the other cluster with --kubeconfig " + shellword.Quote(kubeconfig),
+	}}
 }
 
 // listOwnClusters returns the clusters of a directory's project. Among several, and outside a

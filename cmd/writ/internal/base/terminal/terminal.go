@@ -28,6 +28,8 @@ type Printer struct {
 	Out, Err io.Writer
 	// Color and ErrColor enable colors on Out and Err. Live allows redrawing on Err.
 	Color, ErrColor, Live bool
+	// Arguments are those of the command, for messages that tell the user to repeat it.
+	Arguments []string
 
 	mu           sync.Mutex // guards the fields below, and Err while programs are evaluated
 	timer        *time.Timer
@@ -125,9 +127,12 @@ func (ui *Printer) Encode(format string, v any) error {
 	return err
 }
 
+// CanAsk reports whether standard input is a terminal.
+func (ui *Printer) CanAsk() bool { return term.IsTerminal(int(os.Stdin.Fd())) }
+
 // Confirm asks a yes/no question and returns an error unless the answer is yes.
 func (ui *Printer) Confirm(question string) error {
-	if !term.IsTerminal(int(os.Stdin.Fd())) {
+	if !ui.CanAsk() {
 		return UsageError("cannot ask for confirmation: standard input is not a terminal; use --yes")
 	}
 	fmt.Fprintf(ui.Err, "%s [y/N] ", question)

@@ -108,7 +108,6 @@ func (p *part) adjustRisk(x *review.Risk) {
 			return
 		}
 
-		x.Gate = ""
 		if refusal := explainRefusal(b.EntryPoint, o); refusal != "" {
 			x.Text = "cannot be updated because " + x.Field + " is immutable"
 			x.Gate = refusal

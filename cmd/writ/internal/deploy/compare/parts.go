@@ -197,6 +197,11 @@ func (c *comparison) newPair(key project.Part, p *part, target string) review.Pa
 	pair.NewDestination.Name = readDeclaredName(c.next.result)
 	pair.Release = cmp.Or(pair.Release, oldRelease)
 	pair.PredictInterruptions = true
+
+	isFollowed := slices.ContainsFunc(p.before, func(b project.Build) bool { return !b.EntryPoint.IsZero() })
+	hasProject := slices.ContainsFunc(p.before, func(b project.Build) bool { return b.Target.GetsDefaults })
+	pair.Namespace = findNamespace(c.next.result, key.Environment)
+	pair.IsRelease = hasProject && !isFollowed && pair.Namespace == findNamespace(c.old.result, key.Environment)
 	return pair
 }
 
@@ -265,6 +270,19 @@ func findRelease(r *project.Result, environment, defaultTarget string) (target, 
 		}
 	}
 	return "", "", d
+}
+
+// findNamespace returns the namespace of an environment's release, or "" if there is none.
+func findNamespace(r *project.Result, environment string) (namespace string) {
+	if r == nil {
+		return ""
+	}
+	for _, e := range r.Environments {
+		if e.Spec.Name == environment {
+			_, namespace = r.Project.Release(e.Spec)
+		}
+	}
+	return namespace
 }
 
 // readDeclaredName returns the name in a project's file. The default is of no use for a

@@ -52,7 +52,7 @@ func SelectEnvironment(f deploy.Connector, spec api.SourceSpec) (deploy.Connecto
 	}
 
 	problem := fmt.Sprintf("no project here has the environment %s, so its cluster is unknown", spec.Environment)
-	if p.File.Edition >= render.Edition2027 && len(p.File.Environments) > 0 {
+	if len(p.File.Environments) > 0 {
 		return f, diag.List{{Code: "CLUSTER", Message: problem, Hint: "correct --env, or choose the cluster with --context"}}
 	}
 	f.UI.Step("warning", "%s; choose it with --context", problem)
@@ -107,9 +107,9 @@ func findExisting(ctx context.Context, c *deploy.Cluster, name string) (namespac
 	return namespace, exists, nil
 }
 
-// PlaceSource returns the namespace for a Source that may exist already. Under the edition, a
-// new Source goes to the environment's namespace, unless the project has yet to create that.
-func PlaceSource(ctx context.Context, f deploy.Connector, c *deploy.Cluster, s *api.Source, mayUpdate bool) (string, error) {
+// PlaceSource returns the namespace for a Source that may exist already. A new
+// Source goes to the environment's namespace, unless the project has yet to create that.
+func PlaceSource(ctx context.Context, c *deploy.Cluster, s *api.Source, mayUpdate bool) (string, error) {
 	namespace, exists, err := findExisting(ctx, c, s.Name)
 	if exists || err != nil {
 		return namespace, err
@@ -134,17 +134,7 @@ func PlaceSource(ctx context.Context, f deploy.Connector, c *deploy.Cluster, s *
 	if _, err := c.Get(ctx, api.Namespace.Key("", c.Home)); apierrors.IsNotFound(err) {
 		return namespace, nil
 	}
-
-	p, err := f.OpenProject()
-	if err != nil {
-		return "", err
-	}
-	if p.File.Edition >= render.Edition2027 {
-		return c.Home, nil
-	}
-
-	f.UI.Step("warning", "the Source goes to namespace %s, and not to the environment's namespace %s; choose with -n, or set edition: 2027", namespace, c.Home)
-	return namespace, nil
+	return c.Home, nil
 }
 
 func hasSameEnvironment(a, b api.SourceSpec) bool {

@@ -28,8 +28,7 @@ type sourceRenderer struct {
 }
 
 func (s sourceRenderer) renderSource(ctx context.Context, r gitsync.Request) ([]*gitsync.Rendering, error) {
-	warnings, err := checkPath(r)
-	if err != nil {
+	if err := checkPath(r); err != nil {
 		return nil, err
 	}
 	result, err := s.loadProject(s.restrictions.confineTools(ctx), r)
@@ -52,7 +51,7 @@ func (s sourceRenderer) renderSource(ctx context.Context, r gitsync.Request) ([]
 			return nil, relocateToRepository(locate.Error(err, p.Dir), r.Tree)
 		}
 
-		report := gitsync.Rendering{SourceWarnings: warnings}
+		var report gitsync.Rendering
 		if r.ListFiles != nil {
 			report.ImagePins, err = imagepin.Compare(p, all[i], readTree)
 			if err != nil {
@@ -66,25 +65,22 @@ func (s sourceRenderer) renderSource(ctx context.Context, r gitsync.Request) ([]
 
 // checkPath is for a Source whose path is below a project's directory, and has no writ.yaml. Sync
 // applies whole projects, so that path would be a release without the project's policies.
-func checkPath(r gitsync.Request) (warnings []string, _ error) {
+func checkPath(r gitsync.Request) error {
 	boundary := render.Boundary(r.Tree)
 	dir := filepath.Join(r.Tree, filepath.FromSlash(r.Path))
 	if _, err := boundary.Stat(dir); err != nil {
-		return nil, diag.List{{Code: "SYNC", Message: "the repository has no directory " + path.Clean(r.Path), Hint: "correct .spec.path"}}
+		return diag.List{{Code: "SYNC", Message: "the repository has no directory " + path.Clean(r.Path), Hint: "correct .spec.path"}}
 	}
 
 	home, isInProject := boundary.FindProjectRoot(dir)
 	if !isInProject || home == dir {
-		return nil, nil
+		return nil
 	}
 
 	name, _ := filepath.Rel(r.Tree, home) // both are absolute
 	problem := fmt.Sprintf("%s is inside the project in %s, whose environments and policies do not apply to it", path.Clean(r.Path), filepath.ToSlash(name))
 	hint := fmt.Sprintf("set .spec.path to %s, or give the directory a %s of its own", filepath.ToSlash(name), render.ProjectFile)
-	if file, err := boundary.LoadProject(home); err == nil && file.Edition >= render.Edition2027 {
-		return nil, diag.List{{Code: "SYNC", Message: problem, Hint: hint}}
-	}
-	return []string{problem + "; " + hint}, nil
+	return diag.List{{Code: "SYNC", Message: problem, Hint: hint}}
 }
 
 // buildRendering completes report, which has what the Source's status is to say.

@@ -42,14 +42,13 @@ const lifetime = 24 * time.Hour
 // Options are the flags of writ up that apply to a context.
 type Options struct {
 	// Namespace is as in copies.Request. If it is empty, copies.ChooseNamespace decides.
-	Namespace                  string
-	Select                     subset.Options
-	Timeout                    time.Duration
-	Watch, UntilReady          bool
-	DeleteClaims, CreateShared bool
-	AllowReplace               []string
-	// MaxDeletes is as in apply.Consent, but nil sets no limit for the first apply.
-	MaxDeletes *int
+	Namespace         string
+	Select            subset.Options
+	Timeout           time.Duration
+	Watch, UntilReady bool
+	CreateShared      bool
+	// Accept is apply.CommitOptions.Accept.
+	Accept []string
 	// Command, if set, runs once the copy is ready, and its end removes the copy.
 	Command *devloop.Command
 	// BusyBox is the image of the policy test and of the placeholder application.
@@ -103,7 +102,7 @@ func Up(ctx context.Context, f deploy.Connector, config project.Config, o Option
 	defer s.copy.Close()
 
 	gctuning.Stay()
-	s.lock, err = s.copy.Claim(ctx, s.buildOptions(true), 0)
+	s.lock, err = s.copy.Claim(ctx, s.buildOptions(), 0)
 	if err != nil {
 		return err
 	}
@@ -215,18 +214,13 @@ func (s *session) unpinEnvironment(p *project.Project) {
 	site.Unpin(p)
 }
 
-// buildOptions lets the first apply delete any number of objects. Nobody confirms a later one,
-// so a half-edited file must not get past the deletion limit.
-func (s *session) buildOptions(isFirst bool) deploy.Options {
-	o := deploy.Options{
-		Options: apply.Options{ForceFields: []string{"all"}, AllowReplace: s.options.AllowReplace},
-		Timeout: s.options.Timeout, MaxDeletes: s.options.MaxDeletes, DeleteClaims: s.options.DeleteClaims, Yes: true, AllowCutOffs: true,
+// buildOptions asks for nothing and deletes no data, since nobody confirms the plans.
+func (s *session) buildOptions() deploy.Options {
+	return deploy.Options{
+		Options: apply.Options{ForceFields: []string{"all"}, KeepData: true},
+		Timeout: s.options.Timeout, Yes: true, Accept: s.options.Accept, Waived: deploy.DevelopmentRisks,
 		FailsOnCrashLoop: s.options.Command != nil,
 	}
-	if isFirst && o.MaxDeletes == nil {
-		o.MaxDeletes = new(-1)
-	}
-	return o
 }
 
 // run applies the copy, and serves it until ctx ends.
@@ -246,7 +240,7 @@ func (s *session) run(ctx context.Context) error {
 	probe.Go(func() { s.reportEnforcement(probeCtx) })
 
 	s.page.SetProject(s.copy.Project, s.copy.Rendered)
-	finish, commitErr := s.commit(ctx, s.copy, s.buildOptions(true))
+	finish, commitErr := s.commit(ctx, s.copy, s.buildOptions())
 	if commitErr != nil && (!s.options.Watch || ctx.Err() != nil) {
 		return commitErr
 	}
@@ -306,7 +300,7 @@ func (s *session) applySave(ctx context.Context, p *project.Project) (devloop.Fi
 	if err := c.EnsureShared(ctx, false); err != nil {
 		return nil, err
 	}
-	return s.commit(ctx, c, s.buildOptions(false))
+	return s.commit(ctx, c, s.buildOptions())
 }
 
 func (s *session) commit(ctx context.Context, c *copies.Copy, o deploy.Options) (devloop.Finish, error) {
@@ -333,9 +327,6 @@ func (s *session) commit(ctx context.Context, c *copies.Copy, o deploy.Options) 
 }
 
 func (s *session) deliverAndCommit(ctx context.Context, c *copies.Copy, change *deploy.Change, o deploy.Options) error {
-	if err := change.CheckClaimsStay(o.DeleteClaims); err != nil {
-		return err
-	}
 	if err := s.loadImages(ctx, c); err != nil {
 		return err
 	}
@@ -349,7 +340,7 @@ func (s *session) deliverAndCommit(ctx context.Context, c *copies.Copy, change *
 		defer stop()
 	}
 	s.monitor.Change = change
-	_, err := change.Commit(ctx, o, o.Consent())
+	_, err := change.Commit(ctx, o)
 	return err
 }
 

@@ -7,6 +7,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
@@ -24,9 +25,7 @@ func Apply(ctx context.Context, f deploy.Connector, p *project.Project, r Reques
 	}
 	defer c.Close()
 
-	if o.MaxDeletes == nil { // another selection may prune most of a copy
-		o.MaxDeletes = new(-1)
-	}
+	o.Waived = []apply.RiskKind{apply.RiskMassDeletion} // another selection may prune most of a copy
 	lock, err := c.Claim(ctx, o, o.Timeout)
 	if err != nil {
 		return err

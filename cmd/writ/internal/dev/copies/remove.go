@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/wait"
 
+	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
@@ -166,7 +167,8 @@ func deleteRelease(ctx context.Context, c *deploy.Cluster, m *Mark, o deploy.Opt
 	o.Output = ""
 	o.Yes = true
 	o.HidePlan = true
-	o.DeleteClaims = true
+	o.PruneClaims = true
+	o.Waived = []apply.RiskKind{apply.RiskDataLoss}
 	err = c.DeleteRelease(ctx, o)
 	if err == nil || ctx.Err() != nil {
 		return err

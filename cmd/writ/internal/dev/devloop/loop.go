@@ -187,10 +187,9 @@ func (l *Loop) Run(ctx context.Context, finish Finish, err error) {
 	}
 }
 
-// NeedsConsent reports whether a plan was refused because it replaces or deletes objects, which
-// only a flag allows.
+// NeedsConsent reports whether a plan was refused because it deletes data, which only --accept allows.
 func NeedsConsent(err error) bool {
-	return slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool { return d.Code == "REPLACE" || d.Code == "DELETES" })
+	return slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool { return d.Code == "DELETES" })
 }
 
 func (l *Loop) suggestRemedy(err error) string {

@@ -1,7 +1,6 @@
 package localcluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,17 +9,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/writ-dev/writ/apply"
-	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/devloop"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/project"
 )
 
@@ -39,7 +34,7 @@ func locateKeptData(p *project.Project, environment string) (string, error) {
 	return devloop.LocateState(p.Dir, name)
 }
 
-// prepareData carries out --reset, and sets o.Data if the project's edition keeps data.
+// prepareData carries out --reset, and sets o.Data, except for a run with a command.
 func (o *Options) prepareData(ui *terminal.Printer, p *project.Project, environment string) (err error) {
 	if o.Reset {
 		if err := deleteData(ui, p, environment, o.Data); err != nil {
@@ -47,7 +42,7 @@ func (o *Options) prepareData(ui *terminal.Printer, p *project.Project, environm
 		}
 	}
 
-	if o.Data == "" && o.Command == nil && p.File.Edition >= render.Edition2027 {
+	if o.Data == "" && o.Command == nil {
 		if o.Data, err = locateKeptData(p, environment); err != nil {
 			return err
 		}
@@ -135,16 +130,4 @@ func (o Options) suggestReset(err error) error {
 	}
 	last.Hint += "if the data of an earlier run is the cause, delete all of it by adding --reset to 'writ up'"
 	return list
-}
-
-// printRetainedClaims says how to delete the claims that a plan's removed instances leave in the kept data.
-func printRetainedClaims(ui *terminal.Printer, plan *apply.Plan) {
-	for _, c := range plan.Closures {
-		namespace, _, _ := strings.Cut(cmp.Or(c.Instance, c.Dependency), "/")
-		for _, o := range c.Released {
-			if o.Retained && o.Kind == api.PersistentVolumeClaim.Kind {
-				ui.Step("data", `%s stays; to delete it, declare its instance again with deletionPolicy: "delete" and then remove it, or delete all data with --reset`, o.Key(namespace))
-			}
-		}
-	}
 }

@@ -72,8 +72,9 @@ func markPodsStopped(ctx context.Context, c api.Client, node string, r *sandbox.
 
 // commitWithoutPods applies a change as far as that is possible without pods. Hooks and
 // waves are not skipped: with --data, a later run must still run them in order.
-func commitWithoutPods(ctx context.Context, ui *terminal.Printer, change *deploy.Change, consent apply.Consent) error {
-	_, err := change.Commit(ctx, deploy.Options{Timeout: timeoutWithoutPods}, consent)
+func commitWithoutPods(ctx context.Context, ui *terminal.Printer, change *deploy.Change, o deploy.Options) error {
+	o.Timeout = timeoutWithoutPods
+	_, err := change.Commit(ctx, o)
 	if change.IsBlocked() && ctx.Err() == nil {
 		ui.Step("blocked", "applied only in part: the rest waits for a hook or a wave, and no pod runs")
 		return nil

@@ -63,12 +63,11 @@ type AgentOptions struct {
 // Options are the flags of writ up.
 type Options struct {
 	AgentOptions
-	Data, Listen                      string
-	Networks                          api.Networks
-	Monitoring                        server.MonitoringOptions
-	Timeout                           time.Duration
-	UntilReady, DeleteClaims, Observe bool
-	AllowReplace                      []string
+	Data, Listen        string
+	Networks            api.Networks
+	Monitoring          server.MonitoringOptions
+	Timeout             time.Duration
+	UntilReady, Observe bool
 	// NotifyHosts is as in gitops.Restrictions.
 	NotifyHosts []string
 	// Select narrows the environment.
@@ -79,8 +78,8 @@ type Options struct {
 	Reset, DeleteData bool
 	// Watch applies the project again after each save.
 	Watch bool
-	// MaxDeletes is as in apply.Consent, but nil sets no limit for the first apply.
-	MaxDeletes *int
+	// Accept is apply.CommitOptions.Accept.
+	Accept []string
 
 	// isResumed says that Data has the state of an earlier run.
 	isResumed bool

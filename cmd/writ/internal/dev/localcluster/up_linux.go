@@ -146,7 +146,7 @@ func runProject(ctx context.Context, ui *terminal.Printer, config project.Config
 		defer suggestAtExit(ctx, ui, cluster.client)
 	}
 
-	change, err := w.commitEnvironment(ctx, p, e, apply.Consent{MaxDeletes: cmp.Or(o.MaxDeletes, new(-1))})
+	change, err := w.commitEnvironment(ctx, p, e)
 	if err != nil && (!o.Watch || ctx.Err() != nil) {
 		return cmp.Or(findFailure(ctx), err)
 	}
@@ -276,7 +276,7 @@ func createNamespace(ctx context.Context, c *client.Client, b *render.Bundle, na
 
 // commitEnvironment plans an environment, prints the plan and commits it. It returns the
 // change to wait for, which is nil where pods cannot run.
-func (w *watcher) commitEnvironment(ctx context.Context, p *project.Project, e project.Environment, consent apply.Consent) (*deploy.Change, error) {
+func (w *watcher) commitEnvironment(ctx context.Context, p *project.Project, e project.Environment) (*deploy.Change, error) {
 	ui := w.UI
 	o := w.options
 
@@ -284,7 +284,7 @@ func (w *watcher) commitEnvironment(ctx context.Context, p *project.Project, e p
 	if err := createNamespace(ctx, w.client, e.Bundle, namespace); err != nil {
 		return nil, err
 	}
-	change, err := deploy.NewLocalCluster(ui, w.client).PlanEnvironment(ctx, p, e, apply.Options{Adopt: true, ForceFields: []string{"all"}, AllowReplace: o.AllowReplace, Observe: o.Observe, SkipCanaries: true})
+	change, err := deploy.NewLocalCluster(ui, w.client).PlanEnvironment(ctx, p, e, apply.Options{Adopt: true, ForceFields: []string{"all"}, KeepData: true, Observe: o.Observe, SkipCanaries: true})
 	if err != nil {
 		return nil, o.suggestReset(err)
 	}
@@ -296,14 +296,11 @@ func (w *watcher) commitEnvironment(ctx context.Context, p *project.Project, e p
 	fmt.Fprintln(ui.Out)
 	change.Plan.Print(ui.Out, ui.Color)
 	fmt.Fprintln(ui.Out)
-	if err := change.CheckClaimsStay(o.DeleteClaims); err != nil {
-		return nil, o.suggestReset(err)
-	}
-	consent.DeleteData = o.DeleteClaims
-	consent.Interrupt = true // protectAvailability is about the environment's cluster, not this local one
+
+	options := deploy.Options{Timeout: o.Timeout, FailsOnCrashLoop: o.Command != nil, Accept: o.Accept, Waived: deploy.DevelopmentRisks}
 	change.UploadImages(ctx, e.Spec.Name)
 	if o.restriction != nil {
-		return nil, commitWithoutPods(ctx, ui, change, consent)
+		return nil, commitWithoutPods(ctx, ui, change, options)
 	}
 
 	if len(change.Plan.Stages) > 0 {
@@ -312,16 +309,13 @@ func (w *watcher) commitEnvironment(ctx context.Context, p *project.Project, e p
 		defer stop()
 	}
 	w.monitor.Change = change
-	if _, err := change.Commit(ctx, deploy.Options{Timeout: o.Timeout, FailsOnCrashLoop: o.Command != nil}, consent); err != nil {
+	if _, err := change.Commit(ctx, options); err != nil {
 		if devloop.NeedsConsent(err) {
 			err = o.suggestReset(err)
 		}
 		return nil, err
 	}
 	ui.Step("applied", "revision %d, one transaction", change.Revision())
-	if o.Data != "" {
-		printRetainedClaims(ui, change.Plan)
-	}
 	return change, nil
 }
 

@@ -6,7 +6,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
@@ -92,7 +91,7 @@ func (w *watcher) applySave(ctx context.Context, p *project.Project) (devloop.Fi
 	}
 
 	w.TrackReads(e.Bundle)
-	change, err := w.commitEnvironment(ctx, p, e, apply.Consent{MaxDeletes: w.options.MaxDeletes})
+	change, err := w.commitEnvironment(ctx, p, e)
 	if errors.Is(err, devloop.ErrUnchanged) {
 		w.UI.DropSteps()
 		w.page.SetProject(p, e)
@@ -110,7 +109,7 @@ func (w *watcher) updateRecord(ctx context.Context, change *deploy.Change) error
 	if change.Plan.Record == nil {
 		return nil
 	}
-	if _, err := change.Commit(ctx, deploy.Options{Timeout: w.options.Timeout, NoWait: true}, apply.Consent{}); err != nil {
+	if _, err := change.Commit(ctx, deploy.Options{Timeout: w.options.Timeout, NoWait: true}); err != nil {
 		return err
 	}
 	return change.Finish(ctx)

@@ -17,6 +17,7 @@ import (
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/health"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/workflow"
 )
 
@@ -37,6 +38,8 @@ type KubernetesReport struct {
 	Sync      Addon         `json:"sync"`
 	Observer  Addon         `json:"observer"`
 	CheckedAt time.Time     `json:"checkedAt"`
+	// UnusedClaims lists the claims that no workload and no pod mounts.
+	UnusedClaims []object.Key `json:"unusedClaims,omitempty"`
 }
 
 // CheckKubernetes checks the server and the nodes, and the releases and workloads of a
@@ -62,6 +65,7 @@ func CheckKubernetes(ctx context.Context, c *client.Client, namespace, home stri
 	r.noteUnread(health.Workloads, "routes of Gateways", r.checkGatewayRoutes(ctx, c))
 	r.noteUnread(health.Workloads, "classes of Ingresses", r.checkIngressClasses(ctx, c))
 	r.noteUnread(health.Releases, "releases", r.checkReleases(ctx, c))
+	r.UnusedClaims = listUnusedClaims(ctx, c, r.Namespace, &r.Findings)
 	r.checkSync(ctx, c)
 	r.checkObserver(ctx, c, home)
 
@@ -156,6 +160,7 @@ func (r *KubernetesReport) Print(out io.Writer) error {
 	}
 	err := table.Flush()
 
+	printUnusedClaims(w, r.UnusedClaims)
 	printFindings(w, r.Findings)
 	return cmp.Or(err, w.Flush())
 }

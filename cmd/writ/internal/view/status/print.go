@@ -31,6 +31,7 @@ func (r Report) Print(out io.Writer) error {
 	if r.OtherAlerts > 0 {
 		fmt.Fprintf(w, "%s firing below critical severity; see 'writ get alerts -A'\n", health.FormatCount(r.OtherAlerts, "alert"))
 	}
+	printUnusedClaims(w, r.UnusedClaims)
 	printFindings(w, r.Findings)
 	return w.Flush()
 }

@@ -18,13 +18,18 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/health"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/members"
 )
 
 // Report is the result of writ status on Writ's cluster.
-type Report struct{ health.Report }
+type Report struct {
+	health.Report
+	// UnusedClaims lists the claims that no workload and no pod mounts.
+	UnusedClaims []object.Key `json:"unusedClaims,omitempty"`
+}
 
 // Result is a Report or a KubernetesReport.
 type Result interface {
@@ -61,19 +66,21 @@ func CheckWrit(ctx context.Context, c *client.Client) (Report, error) {
 	}
 	facts := health.Facts{Now: cmp.Or(servers.Answered, time.Now()), Servers: servers, Caller: c.Certificate(), InspectCanary: apply.InspectCanary}
 
+	var unused []object.Key
 	report, err := askLeader(ctx, c, servers)
 	if err == nil {
 		// The leader knows neither this machine nor the view of the server that answered.
 		report.ServerStatus = servers
 		report.Merge(health.Evaluate(facts).Findings)
 		checkWritReleases(ctx, c, &report.Findings, facts.Now)
+		unused = listUnusedClaims(ctx, c, "", &report.Findings)
 	} else {
 		newReader(c, err).Complete(ctx, &facts)
 		report = health.Evaluate(facts)
 	}
 
 	report.Conclude()
-	return Report{report}, ctx.Err()
+	return Report{Report: report, UnusedClaims: unused}, ctx.Err()
 }
 
 func askLeader(ctx context.Context, c *client.Client, servers health.ServerStatus) (report health.Report, _ error) {

@@ -1,15 +1,11 @@
 # yaml-language-server: $schema=.writ/writ.schema.json
 # Project settings. For all fields, run: writ help project
 name: NAME
-# Safe defaults for rollouts, such as restarting pods whose configuration changes.
-edition: 2027
 environments:
   dev:
     inputs: {replicas: 1}
   prod:
     inputs: {replicas: 3}
-# Deleting claims and volumes needs --delete-claims, even with --yes.
-protectData: true
 # On Kubernetes, declared dependencies become NetworkPolicies.
 kubernetes:
   dependencies: enforce

@@ -53,8 +53,9 @@ func readDataSource(o object.Object) dataSource {
 	return source
 }
 
-// addValuesDigest sets api.AnnotationValuesDigest if a workload reads any of the sources.
-func (s dataSources) addValuesDigest(workload object.Object) (object.Object, error) {
+// addValuesDigest sets api.AnnotationValuesDigest in a workload's decoded template, if it reads
+// any of the sources.
+func (s dataSources) addValuesDigest(workload object.Object, template reference.Node) {
 	var entries []string
 	for _, r := range reference.ListDataSources(workload) {
 		source := s[r.Target]
@@ -69,16 +70,20 @@ func (s dataSources) addValuesDigest(workload object.Object) (object.Object, err
 		}
 	}
 	if len(entries) == 0 {
-		return workload, nil
+		return
 	}
 
 	slices.Sort(entries)
 	sum := sha256.Sum256([]byte(strings.Join(slices.Compact(entries), "\n")))
 
-	tree := workload.Tree()
-	err := unstructured.SetNestedField(tree, fmt.Sprintf("%.8x", sum), "spec", "template", "metadata", "annotations", api.AnnotationValuesDigest)
-	if err != nil {
-		return workload, nil // the checks report metadata that is not an object
+	template.EnsureMap("metadata").EnsureMap("annotations").SetText(api.AnnotationValuesDigest, fmt.Sprintf("%.8x", sum))
+}
+
+// removeValuesDigest undoes addValuesDigest. written is the template before that.
+func removeValuesDigest(template, written reference.Node) {
+	annotations := template.Get("metadata.annotations")
+	annotations.Remove(api.AnnotationValuesDigest)
+	if len(annotations.Keys()) == 0 && !written.Has("metadata.annotations") {
+		template.Get("metadata").Remove("annotations")
 	}
-	return object.FromTree(tree)
 }

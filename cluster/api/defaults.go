@@ -1,6 +1,6 @@
 package api
 
-// The annotations that belong to the defaults of a project's edition.
+// The annotations that belong to the defaults of workloads.
 const (
 	// AnnotationSkipDefaults on a workload lists the defaults that it does not get,
 	// separated by commas: "drain", "readiness" and "restart".
