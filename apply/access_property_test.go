@@ -47,7 +47,7 @@ func TestAccessEqualsGrants(t *testing.T) {
 				b := parseDocuments(t, slices.Sorted(maps.Values(docs))...)
 				p, err := apply.Compute(t.Context(), w.user, b, apply.Options{Release: "app", Namespace: namespace})
 				if err == nil {
-					_, err = apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: b, Consent: &apply.Consent{MaxDeletes: new(-1)}})
+					_, err = apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: b, Accept: acceptAll(p)})
 				}
 				if err != nil {
 					continue // such as a Dependency on a port that the Service lacks

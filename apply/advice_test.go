@@ -65,7 +65,7 @@ func TestAdviceAfterInterruptedDelete(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = apply.Apply(t.Context(), stoppingClient{w.user}, p, apply.CommitOptions{Consent: &apply.Consent{MaxDeletes: new(-1)}})
+	_, err = apply.Apply(t.Context(), stoppingClient{w.user}, p, apply.CommitOptions{Accept: acceptAll(p)})
 	const want = "run 'writ delete app -n default' to resume"
 	if list := diag.From(err); len(list) == 0 || list[len(list)-1].Hint != want {
 		t.Errorf("got %#v, want the hint %q", list, want)

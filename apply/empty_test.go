@@ -128,7 +128,7 @@ func FuzzPlanAfterApply(f *testing.F) {
 				}
 			}
 			b, first := w.acceptable(docs, next)
-			if _, err := apply.Apply(t.Context(), w.user, first, apply.CommitOptions{Bundle: b, Consent: consentToAll(first)}); err != nil {
+			if _, err := apply.Apply(t.Context(), w.user, first, apply.CommitOptions{Bundle: b, Accept: acceptAll(first)}); err != nil {
 				t.Fatalf("apply: %v", err)
 			}
 			docs, changed = next, changed+first.Count(apply.Update)+first.Count(apply.Replace)
@@ -147,14 +147,6 @@ func FuzzPlanAfterApply(f *testing.F) {
 			t.Error("nothing was ever changed")
 		}
 	})
-}
-
-func consentToAll(p *apply.Plan) *apply.Consent {
-	c := &apply.Consent{MaxDeletes: new(-1)}
-	for _, k := range p.Keys() {
-		c.Replace = append(c.Replace, apply.FormatSelector(k))
-	}
-	return c
 }
 
 var forced = apply.Options{Release: "app", ForceFields: []string{"all"}}

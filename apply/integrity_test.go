@@ -209,7 +209,7 @@ func TestNewInhabitants(t *testing.T) {
 				t.Fatal(err)
 			}
 			stranger := w.as(w.user, c.stranger).Key()
-			_, err = apply.Apply(t.Context(), w.user, p, apply.CommitOptions{AllowDeletes: 2})
+			_, err = apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Accept: acceptAll(p)})
 			var stale *apply.StaleError
 			if !errors.As(err, &stale) || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("error is %v, want %q", err, c.want)
@@ -218,7 +218,7 @@ func TestNewInhabitants(t *testing.T) {
 			if err := w.user.Delete(t.Context(), stranger, ""); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := apply.Apply(t.Context(), w.user, p, apply.CommitOptions{AllowDeletes: 2}); err != nil {
+			if _, err := apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Accept: acceptAll(p)}); err != nil {
 				t.Errorf("without it: %v", err)
 			}
 		})
@@ -406,7 +406,7 @@ func TestGuard(t *testing.T) {
 		}
 	}
 	rest := bundle(t, docs[:2]...)
-	if _, err := apply.Apply(t.Context(), w.user, w.plan(rest), apply.CommitOptions{Bundle: rest, AllowDeletes: 22}); err != nil {
+	if _, err := apply.Apply(t.Context(), w.user, w.plan(rest), apply.CommitOptions{Bundle: rest, Accept: []string{"delete:22-objects"}}); err != nil {
 		t.Error(err)
 	}
 }

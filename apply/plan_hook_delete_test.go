@@ -22,7 +22,7 @@ func TestFinishedPreDeleteHookRunsAgain(t *testing.T) {
 		t.Helper()
 		p, err := apply.Compute(t.Context(), w.user, render.FromObjects(nil), apply.Options{Release: "app", Forget: true})
 		if err == nil {
-			_, err = apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Consent: &apply.Consent{MaxDeletes: new(-1)}, Hooks: &apply.HookOptions{Timeout: time.Nanosecond}})
+			_, err = apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Hooks: &apply.HookOptions{Timeout: time.Nanosecond}})
 		}
 		if _, isHook := errors.AsType[*apply.HookError](err); !isHook || !errors.Is(err, context.DeadlineExceeded) {
 			t.Fatalf("got %v, want to wait for the hook", err)

@@ -32,7 +32,7 @@ func (w *world) check(err error) {
 // runBriefly runs a plan with timeouts that end at once.
 func (w *world) runBriefly(p *apply.Plan) (*apply.Run, error) {
 	o := apply.RunOptions{Timeout: time.Millisecond, NoWait: true}
-	o.Consent = &apply.Consent{MaxDeletes: new(-1)}
+	o.Accept = acceptAll(p)
 	o.Hooks = &apply.HookOptions{Timeout: time.Millisecond}
 
 	run := apply.NewRun(w.user, p, o)

@@ -12,9 +12,7 @@ import (
 )
 
 func bundleWithStore(t *testing.T, docs ...string) *render.Bundle {
-	b := bundle(t, slices.Concat(buildInstanceClass(), docs, []string{deployment("web", "web:1", "")})...)
-	b.ProtectData = true
-	return b
+	return bundle(t, slices.Concat(buildInstanceClass(), docs, []string{deployment("web", "web:1", "")})...)
 }
 
 func formatNamedInstance(name, policy string) string {
@@ -41,7 +39,7 @@ func TestSavedPlanCannotHideLeftData(t *testing.T) {
 
 	moved := bundleWithStore(t, formatNamedInstance("b", "retain"), formatUse("db", "b"))
 	saved := savePlan(t, w.plan(moved), func(p *apply.Plan) { p.LeftData = nil })
-	w.expectDataRefused(t, saved, moved, "leaves the data of the store instance default/a behind")
+	w.expectDataRefused(t, saved, moved, "the data of the store instance default/a is left behind")
 }
 
 func TestInstanceStaysForAnotherRelease(t *testing.T) {

@@ -29,22 +29,12 @@ func annotateDocument(doc, name, value string) string {
 	return strings.Replace(doc, `"metadata":{`, fmt.Sprintf(`"metadata":{"annotations":{%q:%q},`, name, value), 1)
 }
 
-func bundleWithEdition(t *testing.T, docs ...string) *render.Bundle {
-	t.Helper()
-
-	b, err := bundle(t, docs...).WithEdition(render.Edition2027)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return b
-}
-
 // bundleTokenReaders has a Secret, a Deployment for each of its keys, and a Job.
 func bundleTokenReaders(t *testing.T, value string) *render.Bundle {
 	t.Helper()
 
 	once := strings.Replace(job("once", ""), `"job:1"`, `"job:1","volumeMounts":[{"name":"t","mountPath":"/t"}]}],"volumes":[{"name":"t","secret":{"secretName":"token"}`, 1)
-	return bundleWithEdition(t, formatToken(value), deployment("web", "web:1", readsToken), deployment("api", "api:1", readsOtherKey), once)
+	return bundle(t, formatToken(value), deployment("web", "web:1", readsToken), deployment("api", "api:1", readsOtherKey), once)
 }
 
 func expectRestarts(t *testing.T, p *apply.Plan, want ...string) {
@@ -195,7 +185,7 @@ func TestRestoredSecretAddsNoRevision(t *testing.T) {
 func TestRollbackRestartsOnlyForRestoredValues(t *testing.T) {
 	w := newWorld(t)
 	release := func(token, setting string) *render.Bundle {
-		return bundleWithEdition(t, formatToken(token), configMap("settings", "k", setting),
+		return bundle(t, formatToken(token), configMap("settings", "k", setting),
 			deployment("web", "web:1", readsToken), deployment("api", "api:1", readsSettings))
 	}
 	w.apply(release("first", "1"))
@@ -209,16 +199,6 @@ func TestRollbackRestartsOnlyForRestoredValues(t *testing.T) {
 
 	w.commitPlan(p, nil)
 	w.expectSettled(release("second", "1"))
-}
-
-func TestNoEditionAddsNoVersions(t *testing.T) {
-	w := newWorld(t)
-	w.apply(bundle(t, formatToken("first"), deployment("web", "web:1", readsToken)))
-
-	expectRestarts(t, w.apply(bundle(t, formatToken("second"), deployment("web", "web:1", readsToken))))
-	if annotations := w.get(tokenKey).Meta().Annotations; len(annotations) > 0 {
-		t.Errorf("the Secret has the annotations %v", annotations)
-	}
 }
 
 func TestRestartFollowsTheWriteOfTheValue(t *testing.T) {
@@ -236,10 +216,10 @@ func TestRestartFollowsTheWriteOfTheValue(t *testing.T) {
 			release := func(value, image string) *render.Bundle {
 				token := annotateDocument(formatToken(value), "argocd.argoproj.io/sync-wave", c.wave)
 				web := annotateDocument(deployment("web", image, readsToken), api.AnnotationCanary, "{}")
-				return bundleWithEdition(t, token, web)
+				return bundle(t, token, web)
 			}
 			w := newWorld(t)
-			w.apply(bundleWithEdition(t, formatToken("first"), deployment("web", "web:1", readsToken)))
+			w.apply(bundle(t, formatToken("first"), deployment("web", "web:1", readsToken)))
 
 			p, err := apply.Compute(t.Context(), w.user, release("second", c.image), apply.Options{Release: "app"})
 

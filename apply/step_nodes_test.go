@@ -85,7 +85,8 @@ func TestRunWarnsOfNodesBehind(t *testing.T) {
 				if c.tenant {
 					client = nodeBlindClient{client}
 				}
-				run := apply.NewRun(client, plan(c.after), apply.RunOptions{Timeout: c.timeout, CommitOptions: apply.CommitOptions{AllowDeletes: -1}})
+				p := plan(c.after)
+				run := apply.NewRun(client, p, apply.RunOptions{Timeout: c.timeout, CommitOptions: apply.CommitOptions{Accept: acceptAll(p)}})
 				if err := run.ExecuteThrough(t.Context(), apply.PhaseApply); err != nil {
 					t.Fatal(err)
 				}

@@ -55,10 +55,10 @@ spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: "jo
 // rollBackThrough runs a user's rollback through a phase. It plans again if a pass comes between.
 func (w *serverWorld) rollBackThrough(revision int64, last apply.Phase) {
 	w.t.Helper()
-	o := apply.RunOptions{CommitOptions: apply.CommitOptions{Consent: &apply.Consent{MaxDeletes: new(-1)}}}
 	for attempt := 0; ; attempt++ {
 		plan, err := apply.ComputeRollback(w.t.Context(), w.applier, revision, apply.Options{Release: "shop", Target: w.options.Target, By: "ann"})
 		check(w.t, err)
+		o := apply.RunOptions{CommitOptions: apply.CommitOptions{Accept: apply.NameRisks(plan.ListRisks())}}
 
 		err = apply.NewRun(w.applier, plan, o).ExecuteThrough(w.t.Context(), last)
 		if err == nil || attempt == 3 {

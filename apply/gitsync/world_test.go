@@ -100,7 +100,7 @@ func renderHere(ctx context.Context, r gitsync.Request) ([]*gitsync.Rendering, e
 		return nil, err
 	}
 	b.Kubernetes = p.Kubernetes
-	b.ProtectAvailability = p.ProtectAvailability
+	b.Unprotected = p.FindUnprotected(render.Environment{})
 	return []*gitsync.Rendering{{Bundle: b, Release: p.Name, Namespace: cmp.Or(p.Namespace, "default"), Locate: func(err error) error { return err }}}, nil
 }
 

@@ -104,7 +104,7 @@ func (quietNodes) Logs(context.Context, string, string, client.LogOptions) (io.R
 }
 
 func (l canaryLab) execute(ctx context.Context, p *apply.Plan, o apply.RunOptions) error {
-	o.AllowDeletes = -1
+	o.Accept = apply.NameRisks(p.ListRisks())
 	o.Canary = apply.CanaryOptions{Metrics: quietNodes{}, ObservedAt: time.Now()}
 	return apply.NewRun(l.client, p, o).Execute(ctx)
 }

@@ -55,7 +55,7 @@ func (s *side) applyYAML(texts ...string) (*apply.Plan, error) {
 	}
 	plan, err := apply.Compute(s.t.Context(), s.client, render.FromObjects(docs), s.options)
 	if err == nil {
-		_, err = apply.Apply(s.t.Context(), s.client, plan, apply.CommitOptions{AllowDeletes: -1})
+		_, err = apply.Apply(s.t.Context(), s.client, plan, apply.CommitOptions{Accept: apply.NameRisks(plan.ListRisks())})
 	}
 	return plan, err
 }

@@ -67,33 +67,30 @@ func (r *trafficRun) prepareApply(commit changes.Commit) ([]string, error) {
 	}
 
 	args = append(args, r.listPlanFlags()...)
-	args = append(args, "--yes", "--output=json", "--allow-deletes=1000", "--timeout="+chooseTimeout(commit.Project).String())
+	args = append(args, "--yes", "--output=json", "--timeout="+chooseTimeout(commit.Project).String())
 
-	var replaced []string
-	for _, o := range plan.Objects {
-		if o.Action == apply.Replace {
-			replaced = append(replaced, apply.FormatSelector(o.Key))
-			args = append(args, "--allow-replace="+apply.FormatSelector(o.Key))
-		}
+	risks := plan.ListOpenRisks(nil)
+	if len(risks) > 0 {
+		r.requireRefusal(args, risks)
 	}
-
-	if plan.CheckConsent(apply.Consent{MaxDeletes: new(-1), Replace: replaced, CutOff: true}) != nil {
-		r.requireRefusal(args)
-		args = append(args, "--delete-claims")
+	for _, name := range apply.NameRisks(risks) {
+		args = append(args, "--accept="+name)
 	}
 	return args, nil
 }
 
-// requireRefusal runs an apply that lacks the consent for its data.
-func (r *trafficRun) requireRefusal(args []string) {
+// requireRefusal runs an apply that lacks the consent for its risks.
+func (r *trafficRun) requireRefusal(args []string, risks []apply.Risk) {
 	start := r.transcript.Len()
 	output, err := r.runWrit(r.t.Context(), args...)
 
 	messages := r.transcript.String()[start:]
-	if err == nil || !strings.Contains(messages+string(output), "--delete-claims") {
-		r.judge.reportf("the apply does not ask for --delete-claims")
+	if err == nil || !strings.Contains(messages+string(output), "--accept ") {
+		r.judge.reportf("the apply does not ask for %s", apply.FormatAcceptFlags(risks))
 	}
-	r.giveConsent(messages)
+	if slices.ContainsFunc(risks, func(r apply.Risk) bool { return r.Kind == apply.RiskDataLoss || r.Kind == apply.RiskLeftData }) {
+		r.giveConsent(messages)
+	}
 }
 
 // listPlanFlags returns the flags that the manual prescribes for the newest version.

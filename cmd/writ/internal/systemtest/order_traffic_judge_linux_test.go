@@ -91,8 +91,13 @@ func (j *trafficJudge) checkPlan(plan *apply.Plan) {
 		j.unavoidable[apply.InterruptionRevoked] = true
 	}
 
-	for _, interruption := range plan.Interruptions {
+	// Only a rollback may interrupt without consent.
+	isInterruption := func(r apply.Risk) bool { return r.Kind == apply.RiskInterruption }
+	if slices.ContainsFunc(plan.ListOpenRisks(nil), isInterruption) || (plan.Rollback > 0 && len(plan.Interruptions) > 0) {
 		j.isExcused = true
+	}
+
+	for _, interruption := range plan.Interruptions {
 		isEarlySuccessor := plan.Target == apply.Writ && j.history.HasEarlySuccessor() && strings.Contains(interruption.Hint, "start: ready")
 		if !j.unavoidable[interruption.Reason] && !isEarlySuccessor {
 			j.reportf("the plan lists an avoidable interruption: %s", interruption)

@@ -198,7 +198,7 @@ func (r *trafficRun) observeCallers(p changes.Project) (count, failures int) {
 
 func (r *trafficRun) writeProject(p changes.Project) {
 	t := r.t.(*testing.T)
-	settings := fmt.Sprintf("{name: %s, namespace: %s, protectData: true, kubernetes: {dependencies: enforce}}\n", p.FormatRelease(), r.namespace)
+	settings := fmt.Sprintf("{name: %s, namespace: %s, kubernetes: {dependencies: enforce}}\n", p.FormatRelease(), r.namespace)
 	harness.WriteFile(t, filepath.Join(r.project, "writ.yaml"), settings)
 
 	documents := r.cluster.formatProject(p, r.namespace)

@@ -16,7 +16,7 @@ const (
 	// ConsentPossible says that the answer depends on how far a failed apply came, or that
 	// the documents cannot tell the change from a move.
 	ConsentPossible
-	// ConsentRequired says that data is removed, or that a consumer moves to other data.
+	// ConsentRequired says that data is deleted, or that a consumer moves to other data.
 	ConsentRequired
 )
 
@@ -31,11 +31,12 @@ func (h History) JudgeConsent(isRunning func(*App) bool) Consent {
 				continue
 			}
 
-			isLeft := next.leavesData(app)
+			isRemoved := next.findServer(app.Instance.ID).ID == 0
+			isLeft := next.movesConsumer(app) || (isRemoved && earlier.alwaysDeletes(app.Instance.ID))
 			if isLeft && earlier.keepsUse(app) && (i == 0 || isRunning(app)) {
 				return ConsentRequired
 			}
-			if isLeft || earlier.resemblesMove(app, next) {
+			if isLeft || (isRemoved && h.MayDelete(app.Instance.ID)) || earlier.resemblesMove(app, next) {
 				consent = ConsentPossible
 			}
 		}
@@ -53,10 +54,18 @@ func (p Project) findUse(consumer int) Instance {
 	return Instance{}
 }
 
-// leavesData reports whether p removes the instance of an earlier consumer, or gives it other data.
-func (p Project) leavesData(old *App) bool {
+// movesConsumer reports whether p gives an earlier consumer other data.
+func (p Project) movesConsumer(old *App) bool {
 	use := p.findUse(old.ID)
-	return p.findServer(old.Instance.ID).ID == 0 || (use.hasData() && use.ID != old.Instance.ID)
+	return use.hasData() && use.ID != old.Instance.ID
+}
+
+// alwaysDeletes reports whether every version that has an instance gives it the deletionPolicy delete.
+func (h History) alwaysDeletes(instance int) bool {
+	return !slices.ContainsFunc(h, func(p Project) bool {
+		server := p.findServer(instance)
+		return server.ID != 0 && !server.DeletesData
+	})
 }
 
 // keepsUse reports whether a consumer has had its instance in every version since it got it.

@@ -6,17 +6,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/store"
 )
-
-func (j *judge) noteLosses(plan *apply.Plan) {
-	for _, o := range plan.Objects {
-		j.losses = append(j.losses, plan.ListLostData(o)...)
-	}
-}
 
 // checkData finds a write that stops a server or deletes a claim without a reason in the documents.
 func (j *judge) checkData(before, after store.Snapshot) {
@@ -40,8 +33,8 @@ func (j *judge) checkData(before, after store.Snapshot) {
 		case !isDeleted(claim):
 		case !j.history.MayDelete(id):
 			j.report("%s is deleted, although no version asks for that", claim)
-		case !slices.Contains(j.losses, claim.String()):
-			j.report("%s is deleted, although no plan says so", claim)
+		case !slices.Contains(j.accepted, "delete:pvc/"+claim.Name):
+			j.report("%s is deleted, although nobody has accepted that", claim)
 		}
 	}
 }

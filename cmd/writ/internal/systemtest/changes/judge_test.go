@@ -34,8 +34,8 @@ type judge struct {
 	history History
 	// claims has the claims of all versions that have succeeded, by the ID of their instance.
 	claims map[int]object.Key
-	// losses names the claims that a plan has marked as lost since the last success.
-	losses []string
+	// accepted has the names of the risks that have had consent.
+	accepted []string
 	// violation is the first one found.
 	violation string
 }
@@ -70,7 +70,7 @@ func (j *judge) expectRemovals(p Project) {
 // reset forgets the earlier versions after an apply of p has succeeded, and its old pods have ended.
 func (j *judge) reset(p Project) {
 	j.isAnnounced = false
-	j.losses = nil
+	j.accepted = nil
 	j.history = History{p}
 	j.working = map[string]bool{"0": true} // a hook must work from its start
 	j.declared = map[[2]string]bool{}

@@ -319,34 +319,38 @@ func (s *session) applyOnce(ctx context.Context, c api.Client, commit *attempt, 
 		return err
 	}
 	s.noteInterruptions(plan)
-	s.withJudge(func(j *judge) { j.noteLosses(plan) })
 
-	consent := &apply.Consent{MaxDeletes: new(-1), CutOff: true}
-	for _, o := range plan.Objects {
-		if o.Action == apply.Replace {
-			consent.Replace = append(consent.Replace, apply.FormatSelector(o.Key))
-		}
-	}
-
-	runOptions := apply.RunOptions{
-		CommitOptions: apply.CommitOptions{Consent: consent}, Timeout: applyTimeout, Poll: polls, Canary: apply.CanaryOptions{Metrics: silentMetrics{}},
-	}
-	if commit.consent == ConsentRequired && !commit.wasRefused {
+	runOptions := apply.RunOptions{Timeout: applyTimeout, Poll: polls, Canary: apply.CanaryOptions{Metrics: silentMetrics{}}}
+	risks := plan.ListOpenRisks(nil)
+	for _, risk := range risks {
+		runOptions.Accept = slices.DeleteFunc(apply.NameRisks(risks), func(name string) bool { return name == risk.Name })
 		if err := s.requireRefusal(ctx, plan, runOptions); err != nil {
 			return err
 		}
-		commit.wasRefused = true
 	}
+	s.judgeDataRisks(commit, risks)
 
-	consent.DeleteData = commit.consent != ConsentUnneeded
-	err = apply.NewRun(c, plan, runOptions).Execute(ctx)
-	if asksForConsent(err) {
-		s.withJudge(func(j *judge) { j.report("an apply that keeps all data asks for consent: %v", err) })
-	}
-	return err
+	runOptions.Accept = apply.NameRisks(risks)
+	s.withJudge(func(j *judge) { j.accepted = append(j.accepted, runOptions.Accept...) })
+	return apply.NewRun(c, plan, runOptions).Execute(ctx)
 }
 
-// requireRefusal runs a plan without consent. It returns the error of a plan that is out of date.
+// judgeDataRisks requires that an apply asks for consent if and only if data is at risk.
+func (s *session) judgeDataRisks(commit *attempt, risks []apply.Risk) {
+	i := slices.IndexFunc(risks, func(r apply.Risk) bool { return r.Kind == apply.RiskDataLoss || r.Kind == apply.RiskLeftData })
+	s.withJudge(func(j *judge) {
+		if i >= 0 && commit.consent == ConsentUnneeded {
+			j.report("an apply that keeps all data asks for consent: %s", risks[i].Text)
+		}
+		if i < 0 && commit.consent == ConsentRequired && !commit.wasRefused {
+			j.report("an apply that leaves data behind starts without consent")
+		}
+	})
+	commit.wasRefused = commit.wasRefused || i >= 0
+}
+
+// requireRefusal runs a plan without the consent to one risk. It returns the error of a plan that
+// is out of date.
 func (s *session) requireRefusal(ctx context.Context, plan *apply.Plan, options apply.RunOptions) error {
 	c := &mortalClient{Client: s.client, writesLeft: 1}
 	err := apply.NewRun(c, plan, options).Execute(ctx)
@@ -354,21 +358,22 @@ func (s *session) requireRefusal(ctx context.Context, plan *apply.Plan, options 
 		return err
 	}
 
-	if c.writesLeft == 0 || !asksForConsent(err) {
-		s.withJudge(func(j *judge) { j.report("an apply that leaves data behind starts without consent") })
+	if c.writesLeft == 0 || err == nil || !strings.Contains(err.Error(), "without consent") {
+		s.withJudge(func(j *judge) { j.report("an apply starts with consent to only %q", options.Accept) })
 	}
 	return nil
 }
 
-func asksForConsent(err error) bool {
-	return err != nil && strings.Contains(err.Error(), "protectData")
-}
-
-// noteInterruptions accepts only those that the settings of an app make unavoidable.
+// noteInterruptions excuses failed requests if they need consent, or if the plan is a rollback. It
+// accepts only the interruptions that the settings of an app make unavoidable.
 func (s *session) noteInterruptions(plan *apply.Plan) {
 	s.withJudge(func(j *judge) {
-		for _, i := range plan.Interruptions {
+		isInterruption := func(r apply.Risk) bool { return r.Kind == apply.RiskInterruption }
+		if slices.ContainsFunc(plan.ListOpenRisks(nil), isInterruption) || (plan.Rollback > 0 && len(plan.Interruptions) > 0) {
 			j.isAnnounced = true
+		}
+
+		for _, i := range plan.Interruptions {
 			isEarlySuccessor := s.isEarlySuccessorAllowed && strings.Contains(i.Hint, "start: ready")
 			if !s.unavoidable[i.Reason] && !isEarlySuccessor {
 				j.report("the plan lists an avoidable interruption: %s", i)

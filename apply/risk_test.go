@@ -20,10 +20,10 @@ func TestEndOfEnforcementIsNoMassDeletion(t *testing.T) {
 		plan.Objects = append(plan.Objects, apply.ObjectPlan{Key: policy.Key(), Action: apply.Delete, Base: &apply.Base{Object: policy}})
 	}
 
-	if err := plan.CheckConsent(apply.Consent{}); err != nil {
-		t.Errorf("without a limit: %v", err)
+	if risks := plan.ListRisks(); len(risks) > 0 {
+		t.Errorf("got the risks %+v", risks)
 	}
-	if plan.CheckConsent(apply.Consent{MaxDeletes: new(19)}) == nil {
-		t.Error("an explicit limit must count the policies")
+	if n := plan.CountDestroyed(); n != 20 {
+		t.Errorf("the limit of a Source counts %d of the 20 policies", n)
 	}
 }

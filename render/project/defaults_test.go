@@ -16,7 +16,7 @@ import (
 	"github.com/writ-dev/writ/render/project"
 )
 
-const withEdition = "edition: 2027\n"
+const namedProject = "name: app\n"
 
 // loadProgram loads a project with the given writ.yaml and one program.
 func loadProgram(t *testing.T, settings, name, program string) (*project.Result, error) {
@@ -73,7 +73,7 @@ func formatHooks(t *testing.T, c corev1.Container) string {
 	return string(lifecycle) + " " + string(probe)
 }
 
-func TestEditionGivesAppsDefaults(t *testing.T) {
+func TestServedWorkloadsGetDefaults(t *testing.T) {
 	const (
 		drain = `{"preStop":{"sleep":{"seconds":5}}}`
 		ready = `{"tcpSocket":{"port":80},"periodSeconds":2}`
@@ -96,14 +96,20 @@ func TestEditionGivesAppsDefaults(t *testing.T) {
 		"own preStop":    {app("container: {lifecycle: {preStop: {exec: {command: ['quit']}}}}"), `{"preStop":{"exec":{"command":["quit"]}}}`, ready},
 		"own postStart":  {app("container: {lifecycle: {postStart: {sleep: {seconds: 1}}}}"), `{"postStart":{"sleep":{"seconds":1}},"preStop":{"sleep":{"seconds":5}}}`, ready},
 		"own readiness":  {app("probes: {http: {}}"), drain, `{"httpGet":{"path":"/","port":"http"}}`},
-		"own liveness":   {app("probes: {live: {http: {}}}"), drain, "null"},
+		"own liveness":   {app("probes: {live: {http: {}}}"), drain, ready},
 		"skip drain":     {skip("drain"), "null", ready},
 		"skip both":      {skip("readiness, drain"), "null", "null"},
 		"job":            {"writ.job('once', {image: 'job:1', container: {ports: [{containerPort: 80}]}})", "null", "null"},
-		"chart selector": {app("labels: {tier: 'a'}") + "{deployment+: {spec+: {selector+: {matchLabels+: {tier: 'a'}}}}}", "null", "null"},
+		"chart selector": {app("labels: {tier: 'a'}") + "{deployment+: {spec+: {selector+: {matchLabels+: {tier: 'a'}}}}}", drain, ready},
+		"unclear port":   {app("ports: {debug: {port: 79}, main: {port: 80}}"), drain, "null"},
+		"routed port":    {app("ports: {http: {port: 79}, main: {port: 80}}, ingress: {host: 'a.test', port: 'main'}"), drain, ready},
+		"called port":    {app("ports: {debug: {port: 79}, main: {port: 80}}, dependencies: {peer: {service: 'web:80'}}"), drain, ready},
+		"no Service":     {app("") + "{service:: null}", "null", "null"},
+		"other pods":     {app("") + "{service+: {spec+: {selector+: {tier: 'b'}}}}", "null", "null"},
+		"peers only":     {app("") + "{service+: {spec+: {publishNotReadyAddresses: true}}}", drain, "null"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			main := findTemplate(t, renderJsonnet(t, withEdition, c.program)).Spec.Containers[0]
+			main := findTemplate(t, renderJsonnet(t, namedProject, c.program)).Spec.Containers[0]
 
 			if got, want := formatHooks(t, main), c.lifecycle+" "+c.probe; got != want {
 				t.Errorf("got %s, want %s", got, want)
@@ -111,52 +117,52 @@ func TestEditionGivesAppsDefaults(t *testing.T) {
 		})
 	}
 
-	_, err := loadProgram(t, withEdition, "main.jsonnet", "local writ = import 'writ.libsonnet';"+skip("drian"))
+	_, err := loadProgram(t, namedProject, "main.jsonnet", "local writ = import 'writ.libsonnet';"+skip("drian"))
 	if err == nil || !strings.Contains(err.Error(), `unknown default "drian"`) {
 		t.Errorf("a misspelled default gives %v", err)
 	}
 }
 
-func TestEditionIsTheSameInBothLanguages(t *testing.T) {
-	jsonnet := renderJsonnet(t, withEdition, "writ.app('web', {image: 'web:1', ports: {http: {port: 80}}, config: {a: 'b'}})")
-
-	r, err := loadProgram(t, withEdition, "app.cue", `package app
-import "writ.dev/app"
-web: app.#App & {name: "web", image: "web:1", ports: http: port: 80, config: a: "b"}`)
+func TestDefaultsCoverEveryContainer(t *testing.T) {
+	r, err := loadProgram(t, namedProject, "app.yaml", `
+apiVersion: apps/v1
+kind: DaemonSet
+metadata: {name: web}
+spec:
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec: {containers: [{name: php, image: php}, {name: proxy, image: nginx, ports: [{name: web, containerPort: 8080}]}]}
+---
+{apiVersion: v1, kind: Service, metadata: {name: front}, spec: {selector: {app: web}, ports: [{port: 80, targetPort: web}]}}`)
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	if cue := r.Environments[0].Bundle; cue.Digest != jsonnet.Digest || cue.Edition != render.Edition2027 {
-		t.Errorf("CUE has digest %s and edition %d, and Jsonnet has digest %s", cue.Digest, cue.Edition, jsonnet.Digest)
-	}
-}
-
-func TestNoEditionRendersAsBefore(t *testing.T) {
-	const program = "(import 'writ.libsonnet').app('web', {image: 'web:1', ports: {http: {port: 80}}, config: {a: 'b'}})"
-	const digestBeforeEditions = "sha256:544a125ac1edfe9af7dd204dfafcdd65baa3e75242d51fc5e70813f4d9d970bd"
-
-	r, err := loadProgram(t, "name: app\n", "main.jsonnet", program)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	b := r.Environments[0].Bundle
-	if b.Digest != digestBeforeEditions {
-		t.Errorf("the digest is %s, want %s", b.Digest, digestBeforeEditions)
-	}
-	for i, d := range r.Programs[0].Bundle.Documents {
-		if got := b.Documents[i].Object.JSON(); !bytes.Equal(got, d.Object.JSON()) {
-			t.Errorf("got %s, but the program wrote %s", got, d.Object.JSON())
+	const drain = `{"preStop":{"sleep":{"seconds":5}}} `
+	containers := findTemplate(t, r.Environments[0].Bundle).Spec.Containers
+	for i, want := range []string{drain + "null", drain + `{"tcpSocket":{"port":8080},"periodSeconds":2}`} {
+		if got := formatHooks(t, containers[i]); got != want {
+			t.Errorf("container %d has %s, want %s", i, got, want)
 		}
 	}
+}
 
-	if renderJsonnet(t, withEdition, program).Digest == b.Digest {
-		t.Error("the digest does not cover the defaults")
+func TestEditionSelectsNothing(t *testing.T) {
+	const program = "writ.app('web', {image: 'web:1', ports: {http: {port: 80}}, config: {a: 'b'}})"
+	const digestOfSources = "sha256:544a125ac1edfe9af7dd204dfafcdd65baa3e75242d51fc5e70813f4d9d970bd"
+
+	without := renderJsonnet(t, namedProject, program)
+	with := renderJsonnet(t, namedProject+"edition: 2027\n", program)
+	if !bytes.Equal(with.YAML(), without.YAML()) {
+		t.Errorf("with the edition:\n%s\nwithout:\n%s", with.YAML(), without.YAML())
+	}
+	if with.Digest != digestOfSources {
+		t.Errorf("the digest is %s, want %s", with.Digest, digestOfSources)
 	}
 }
 
-func TestEditionDigestsTheValuesThatPodsRead(t *testing.T) {
+func TestTemplateDigestsTheValuesThatPodsRead(t *testing.T) {
 	const sources = `local value = %q;
 local source(kind, name, more) = {apiVersion: 'v1', kind: kind, metadata: {name: name}} + more;
 local worker(more) = writ.worker('web', {image: 'web:1'} + more);
@@ -188,7 +194,7 @@ local worker(more) = writ.worker('web', {image: 'web:1'} + more);
 	} {
 		t.Run(name, func(t *testing.T) {
 			renderTemplate := func(value string) string {
-				return findTemplate(t, renderJsonnet(t, withEdition, fmt.Sprintf(sources, value, c.reader))).String()
+				return findTemplate(t, renderJsonnet(t, namedProject, fmt.Sprintf(sources, value, c.reader))).String()
 			}
 
 			if changes := renderTemplate("first") != renderTemplate("second"); changes != c.changes {
@@ -199,13 +205,8 @@ local worker(more) = writ.worker('web', {image: 'web:1'} + more);
 }
 
 func TestUnknownEdition(t *testing.T) {
-	for value, want := range map[string]string{
-		"2031":   `unknown edition "2031"`,
-		"latest": `unknown edition "latest"`,
-		"0":      `unknown edition "0"`,
-		"[2027]": "must be a year",
-		"null":   `unknown edition "null"`,
-	} {
+	const want = "the only edition is 2027"
+	for _, value := range []string{"2031", "latest", "0", "[2027]", "null"} {
 		_, err := render.ParseProject([]byte("name: app\nedition: " + value))
 
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "writ.yaml:2:10") {

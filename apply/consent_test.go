@@ -2,7 +2,6 @@ package apply_test
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -20,13 +19,9 @@ func formatRecreated(image string) string {
 	return strings.Replace(deployment("web", image, hasProbe), `"replicas":2`, `"replicas":2,"strategy":{"type":"Recreate"}`, 1)
 }
 
-func bundleProtected(t *testing.T, docs ...string) *render.Bundle {
-	t.Helper()
+func acceptAll(p *apply.Plan) []string { return apply.NameRisks(p.ListRisks()) }
 
-	b := bundle(t, docs...)
-	b.ProtectAvailability = true
-	return b
-}
+var acceptsWeb = []string{"interrupt:deployment/web"}
 
 // savePlan returns a plan as it is read from a file, after an edit of that file.
 func savePlan(t *testing.T, p *apply.Plan, edit func(*apply.Plan)) *apply.Plan {
@@ -57,8 +52,8 @@ func (w *world) expectInterruptionRefused(p *apply.Plan, b *render.Bundle, why s
 	if len(problems) != 1 || problems[0].Code != "UNAVAILABLE" {
 		w.t.Fatalf("got %v, want the code UNAVAILABLE", err)
 	}
-	if !strings.Contains(fmt.Sprint(problems[0].Notes), why) || !strings.Contains(problems[0].Hint, "--allow-interruptions") {
-		w.t.Errorf("got the notes %v and the hint %q", problems[0].Notes, problems[0].Hint)
+	if !strings.Contains(problems[0].Message, why) || !strings.Contains(problems[0].Hint, "--accept "+acceptsWeb[0]) {
+		w.t.Errorf("got the message %q and the hint %q", problems[0].Message, problems[0].Hint)
 	}
 	if w.get(web).Meta().ResourceVersion != before {
 		w.t.Error("the refused plan has changed the Deployment")
@@ -69,29 +64,51 @@ func TestInterruptionNeedsConsent(t *testing.T) {
 	t.Parallel()
 	w := newServingWorld(t, service("web"), formatRecreated("web:1"))
 
-	unprotected := w.plan(bundle(t, service("web"), formatRecreated("web:2")))
-	if err := unprotected.CheckConsent(apply.Consent{}); err != nil || len(unprotected.Interruptions) != 1 {
-		t.Errorf("without the setting: got %v for %v", err, unprotected.Interruptions)
-	}
-
-	b := bundleProtected(t, service("web"), formatRecreated("web:2"))
+	b := bundle(t, service("web"), formatRecreated("web:2"))
 	w.expectInterruptionRefused(w.plan(b), b, "Recreate")
 
-	options := apply.CommitOptions{Bundle: b, Consent: &apply.Consent{Interrupt: true}}
-	if _, err := apply.Apply(t.Context(), w.user, w.plan(b), options); err != nil {
+	if _, err := apply.Apply(t.Context(), w.user, w.plan(b), apply.CommitOptions{Accept: []string{"interrupt:deployment/api"}}); err == nil {
+		t.Fatal("the consent for another workload is enough")
+	}
+	if _, err := apply.Apply(t.Context(), w.user, w.plan(b), apply.CommitOptions{Accept: acceptsWeb}); err != nil {
 		t.Fatal(err)
 	}
 
-	// The record protects against a rollback, and against the apply that ends the setting.
 	back, err := apply.ComputeRollback(t.Context(), w.user, 1, apply.Options{Release: "app"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.expectInterruptionRefused(back, nil, "Recreate")
-	w.expectInterruptionRefused(w.plan(bundle(t, service("web"), formatRecreated("web:3"))), nil, "Recreate")
+	if len(back.ListRisks()) != 1 || len(back.ListOpenRisks(nil)) > 0 {
+		t.Errorf("a rollback must list its interruption without waiting for consent; got %+v", back.ListRisks())
+	}
 
-	w.apply(bundle(t, service("web"), formatRecreated("web:2")))
-	w.apply(bundle(t, service("web"), formatRecreated("web:3")))
+	// The apply that turns the protection off is still protected.
+	unprotected := func(image string) *render.Bundle {
+		b := bundle(t, service("web"), formatRecreated(image))
+		b.Unprotected.Availability = true
+		return b
+	}
+	w.expectInterruptionRefused(w.plan(unprotected("web:3")), nil, "Recreate")
+	w.apply(unprotected("web:2"))
+	if p := w.plan(unprotected("web:3")); len(p.ListRisks()) != 1 || len(p.ListOpenRisks(nil)) > 0 {
+		t.Errorf("got %+v, want one accepted risk", p.ListRisks())
+	}
+}
+
+func TestAnnotationAcceptsOnlyTheUsualRestart(t *testing.T) {
+	t.Parallel()
+	annotate := func(doc string) string {
+		return strings.Replace(doc, `"name":"web"`, `"name":"web","annotations":{"writ.dev/accept":"restart"}`, 1)
+	}
+	w := newServingWorld(t, service("web"), service("db"), formatRecreated("web:1"), dependency("web-db", "web", "db", "80"))
+
+	restarts := w.plan(bundle(t, service("web"), service("db"), annotate(formatRecreated("web:2")), dependency("web-db", "web", "db", "80")))
+	if len(restarts.ListRisks()) != 1 || len(restarts.ListOpenRisks(nil)) > 0 {
+		t.Errorf("got %+v, want one accepted risk", restarts.ListRisks())
+	}
+
+	b := bundle(t, service("web"), service("db"), annotate(formatRecreated("web:1")))
+	w.expectInterruptionRefused(w.plan(b), b, "lose access")
 }
 
 func TestEditedPlanNeedsConsentToInterruption(t *testing.T) {
@@ -108,24 +125,21 @@ func TestEditedPlanNeedsConsentToInterruption(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newServingWorld(t, service("web"), formatRecreated("web:1"))
-			b := bundleProtected(t, service("web"), formatRecreated("web:2"))
+			b := bundle(t, service("web"), formatRecreated("web:2"))
 			w.expectInterruptionRefused(savePlan(t, w.plan(b), edit), b, "Recreate")
-
-			// Once the setting is recorded, the project is not needed.
-			w.apply(bundleProtected(t, service("web"), formatRecreated("web:1")))
 			w.expectInterruptionRefused(savePlan(t, w.plan(b), edit), nil, "Recreate")
 		})
 	}
 
 	t.Run("renamed workload", func(t *testing.T) {
 		w := newServingWorld(t, service("web"), formatRecreated("web:1"))
-		b := bundleProtected(t, service("web"), strings.Replace(formatRecreated("web:2"), `"name":"web"`, `"name":"front"`, 1))
+		b := bundle(t, service("web"), strings.Replace(formatRecreated("web:2"), `"name":"web"`, `"name":"front"`, 1))
 		w.expectInterruptionRefused(savePlan(t, w.plan(b), omitBoth), b, "can start")
 	})
 
 	t.Run("revoked access", func(t *testing.T) {
 		w := newServingWorld(t, service("db"), deployment("web", "web:1", hasProbe), dependency("web-db", "web", "db", "80"))
-		b := bundleProtected(t, service("db"), deployment("web", "web:2", hasProbe))
+		b := bundle(t, service("db"), deployment("web", "web:2", hasProbe))
 		p, err := apply.Compute(t.Context(), w.user, b, apply.Options{Release: "app", RevokeNow: true})
 		if err != nil {
 			t.Fatal(err)
@@ -146,7 +160,7 @@ func TestSavedPlanWithoutInterruptionNeedsNoConsent(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newServingWorld(t, service("web"), service("db"), deployment("web", "web:1", hasProbe), dependency("web-db", "web", "db", "80"))
-			b := bundleProtected(t, service("web"), service("db"), workload)
+			b := bundle(t, service("web"), service("db"), workload)
 			w.commitPlan(savePlan(t, w.plan(b), func(*apply.Plan) {}), b)
 		})
 	}
@@ -160,7 +174,7 @@ func TestSavedPlanForKubernetesNeedsConsentOnlyToInterruption(t *testing.T) {
 	w.create(`{"apiVersion":"v1","kind":"Service","metadata":{"name":"dns"},"spec":{"selector":{"app":"dns"},"ports":[{"port":53,"protocol":"UDP"}]}}`)
 
 	save := func(docs ...string) (*apply.Plan, *render.Bundle) {
-		b := bundleProtected(t, append(docs, service("web"), service("db"))...)
+		b := bundle(t, append(docs, service("web"), service("db"))...)
 		b.Kubernetes = &render.Kubernetes{Dependencies: "enforce", DNS: "default/dns"}
 		p, err := apply.Compute(t.Context(), w.user, b, apply.Options{Release: "app", Target: apply.Kube})
 		if err != nil {
@@ -180,18 +194,15 @@ func TestSavedPlanForKubernetesNeedsConsentOnlyToInterruption(t *testing.T) {
 func TestAutomaticRollbackMayInterrupt(t *testing.T) {
 	t.Parallel()
 	w := newServingWorld(t, service("web"), formatRecreated("web:1"))
-	b := bundleProtected(t, service("web"), formatRecreated("web:2"))
+	b := bundle(t, service("web"), formatRecreated("web:2"))
 
 	err := apply.NewRun(w.user, w.plan(b), apply.RunOptions{
-		CommitOptions: apply.CommitOptions{Bundle: b, Consent: &apply.Consent{Interrupt: true}},
+		CommitOptions: apply.CommitOptions{Bundle: b, Accept: acceptsWeb},
 		Timeout:       50 * time.Millisecond, Rollback: &apply.RollbackOptions{},
 	}).Execute(t.Context())
 
 	if back, ok := errors.AsType[*apply.RollbackError](err); !ok || !back.Committed {
 		t.Fatalf("got %v, want a committed rollback", err)
-	}
-	if !w.plan(bundle(t, service("web"), formatRecreated("web:1"))).ProtectsAvailability {
-		t.Error("the rollback has ended the setting")
 	}
 }
 
