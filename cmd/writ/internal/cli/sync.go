@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -65,7 +66,7 @@ func (f *syncFlags) waits(cmd *cobra.Command) {
 // sourceOptions is a Source as flags say it.
 type sourceOptions struct {
 	spec                    api.SourceSpec
-	inputs                  []string
+	inputs, unset           []string
 	dependsOn               []string
 	ignored                 []string
 	notify                  []string
@@ -110,7 +111,8 @@ func (o *sourceOptions) register(cmd *cobra.Command) {
 	f.BoolVar(&o.deleteData, "delete-claims", false, "prune claims and volumes without approval")
 	f.StringVar(&o.spec.RollbackAfter, "rollback-after", "", "restore the last ready revision if a commit fails or is not ready within this time, such as 10m")
 	f.BoolVar(&o.reportDrift, "report-drift", false, "report drift instead of correcting it")
-	f.BoolVar(&o.update, "update", false, "if the Source exists, replace all its settings with these flags; a suspension stays")
+	f.BoolVar(&o.update, "update", false, "if the Source exists, change the settings that are given, and keep the others")
+	f.StringSliceVar(&o.unset, "unset", nil, "with --update, remove a setting, named as its flag or as input=NAME (repeatable)")
 	f.BoolVar(&o.print, "dry-run", false, "print the Source without creating it")
 }
 
@@ -180,6 +182,24 @@ func (o *sourceOptions) source(namespace, name, repo string) (*api.Source, error
 	return s, o.verify(s)
 }
 
+// parseUpdate returns nil without --update. A flag that is given as false removes its setting.
+func (o *sourceOptions) parseUpdate(flags *pflag.FlagSet) (*gitops.Update, error) {
+	if !o.update && len(o.unset) > 0 {
+		return nil, terminal.UsageError("--unset requires --update")
+	}
+	if !o.update {
+		return nil, nil
+	}
+
+	var disabled []string
+	flags.Visit(func(f *pflag.Flag) {
+		if f.Value.Type() == "bool" && f.Value.String() == "false" {
+			disabled = append(disabled, f.Name)
+		}
+	})
+	return gitops.ParseUpdate(o.unset, disabled)
+}
+
 // verify reads the files of whose signature counts.
 func (o *sourceOptions) verify(s *api.Source) error {
 	if o.signers == "" && o.pgp == "" {
@@ -207,7 +227,9 @@ func (a *app) syncAddCmd() *cobra.Command {
 		Short: "Create or update a Source, and wait for its sync",
 		Long: `Create the Source NAME and wait until its first sync succeeds, fails or needs approval.
 REPO is an HTTPS or SSH URL or, if the server allows it, a directory on the server's host.
-With --update, the command can be repeated: it also changes an existing Source.
+With --update, the command can be repeated: it also changes an existing Source. Settings
+that are not given stay as they are, and --unset removes one. --input changes single inputs,
+and the other repeatable flags replace their whole list.
 
 Approval gates hold a plan until 'writ sync approve' is run. Credentials are read from a
 Secret in the same namespace, for example:
@@ -215,11 +237,17 @@ Secret in the same namespace, for example:
   kubectl create secret generic shop-git --from-file=ssh-privatekey=id_ed25519 --from-file=known_hosts`,
 		Example: `  writ sync add shop https://github.com/example/shop --path deploy --env prod
   writ sync add shop git@github.com:example/shop.git --secret shop-git --ref v1.4.0 --update
+  writ sync add shop git@github.com:example/shop.git --unset ref --update
   writ sync add shop https://github.com/example/shop --approve-access --max-deletes 0
   writ sync add shop https://github.com/example/shop --dry-run -o yaml > source.yaml`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := o.source(f.namespace, args[0], args[1])
+			if err != nil {
+				return err
+			}
+
+			update, err := o.parseUpdate(cmd.Flags())
 			if err != nil {
 				return err
 			}
@@ -234,7 +262,7 @@ Secret in the same namespace, for example:
 			}
 
 			a.cluster = connector
-			return a.addSource(cmd.Context(), s, o.update, f)
+			return a.addSource(cmd.Context(), s, update, f)
 		},
 	}
 	o.register(cmd)
@@ -252,7 +280,7 @@ Secret in the same namespace, for example:
 	return cmd
 }
 
-func (a *app) addSource(ctx context.Context, s *api.Source, mayUpdate bool, f syncFlags) error {
+func (a *app) addSource(ctx context.Context, s *api.Source, update *gitops.Update, f syncFlags) error {
 	c, err := gitops.Connect(a.cluster)
 	if err != nil {
 		return err
@@ -260,13 +288,13 @@ func (a *app) addSource(ctx context.Context, s *api.Source, mayUpdate bool, f sy
 	defer c.Close()
 
 	if s.Namespace == "" {
-		s.Namespace, err = gitops.PlaceSource(ctx, c, s, mayUpdate)
+		s.Namespace, err = gitops.PlaceSource(ctx, c, s, update != nil)
 		if err != nil {
 			return err
 		}
 	}
 
-	stored, err := gitops.CreateSource(ctx, c.Direct, s, mayUpdate)
+	stored, err := gitops.CreateSource(ctx, c.Direct, s, update)
 	if err != nil {
 		return err
 	}

@@ -70,17 +70,23 @@ func requestSync(s *api.Source) {
 	metav1.SetMetaDataAnnotation(&s.ObjectMeta, api.AnnotationSync, time.Now().UTC().Format(time.RFC3339Nano))
 }
 
-// CreateSource creates a Source and requests its first sync. With mayUpdate, it replaces the
-// spec of an existing Source instead, but leaves a suspended Source suspended.
-func CreateSource(ctx context.Context, c *client.Client, s *api.Source, mayUpdate bool) (*api.Source, error) {
-	if target, err := detectTarget(ctx, c); err == nil && !target.ServesWritKinds() {
+// CreateSource creates a Source and requests its first sync. If update is not nil, it changes
+// an existing Source instead, which keeps the settings that s leaves empty.
+func CreateSource(ctx context.Context, c *client.Client, s *api.Source, update *Update) (*api.Source, error) {
+	target, err := detectTarget(ctx, c)
+	isKubernetes := err == nil && !target.ServesWritKinds()
+	if isKubernetes {
 		if _, err := ListSources(ctx, c, s.Namespace); err != nil && !apierrors.IsForbidden(err) {
 			return nil, err
 		}
-		if s.Spec.ServiceAccountName == "" {
-			return nil, diag.List{{Code: "SYNC", Message: "a Source on Kubernetes requires a ServiceAccount", Hint: "pass --service-account with an account that may apply the project"}}
-		}
 	}
+	checkAccount := func(spec api.SourceSpec) error {
+		if isKubernetes && spec.ServiceAccountName == "" {
+			return diag.List{{Code: "SYNC", Message: "a Source on Kubernetes requires a ServiceAccount", Hint: "pass --service-account with an account that may apply the project"}}
+		}
+		return nil
+	}
+
 	requestSync(s)
 	o, err := api.Encode(api.SourceKind, s)
 	if err != nil {
@@ -89,24 +95,27 @@ func CreateSource(ctx context.Context, c *client.Client, s *api.Source, mayUpdat
 
 	// A bot may have the right to update its Source, and not to create one.
 	exists := false
-	if mayUpdate {
+	if update != nil {
 		_, err = c.Get(ctx, o.Key())
 		exists = err == nil
 	}
 	if !exists {
+		if err := checkAccount(s.Spec); err != nil {
+			return nil, err
+		}
 		if _, err = c.Create(ctx, o); !apierrors.IsAlreadyExists(err) {
 			return s, err
 		}
 	}
-	if !mayUpdate {
-		return nil, diag.List{{Code: "SOURCE", Message: fmt.Sprintf("source %s/%s already exists", s.Namespace, s.Name), Hint: "pass --update to replace its settings"}}
+	if update == nil {
+		return nil, diag.List{{Code: "SOURCE", Message: fmt.Sprintf("source %s/%s already exists", s.Namespace, s.Name), Hint: "pass --update to change it"}}
 	}
 
-	return EditSource(ctx, c, s.Namespace, s.Name, func(existing *api.Source) error {
-		isSuspended := existing.Spec.Suspend
-		existing.Spec = s.Spec
-		existing.Spec.Suspend = isSuspended
-		return nil
+	return EditSource(ctx, c, s.Namespace, s.Name, func(existing *api.Source) (err error) {
+		if existing.Spec, err = update.merge(existing.Spec, s.Spec); err != nil {
+			return err
+		}
+		return checkAccount(existing.Spec)
 	})
 }
 
