@@ -55,6 +55,11 @@ func (c *Copy) plan(ctx context.Context, o apply.Options, m *Mark) (*deploy.Chan
 	o.SkipCanaries = true // a copy has no traffic to judge them by
 	createsNamespace := m == nil && !c.IsGuest
 
+	// A schedule that was resumed by hand stays so.
+	for _, k := range isolate.ScheduledKinds {
+		o.IgnoreFields = append(o.IgnoreFields, apply.IgnoreRule{Group: k.Group, Kind: k.Kind, Paths: []string{".spec.suspend"}})
+	}
+
 	if c.IsGuest && o.Adopt {
 		return nil, newError("remove --adopt", "a copy never adopts objects in somebody else's namespace, since its removal would delete them")
 	}

@@ -110,6 +110,7 @@ func Derive(b *render.Bundle, o Options, narrow func(*render.Bundle) (*render.Bu
 	x.addresses = x.mapAddresses(b.Documents)
 	x.guardCredentials()
 	x.checkMerging()
+	x.suspendSchedules()
 	for _, it := range x.items {
 		x.guardAccess(it)
 		x.warnOfMissing(it)
