@@ -67,6 +67,7 @@ func TestUpgradeThatRestartsPodsWaits(t *testing.T) {
 func TestFormerReleaseIsNamed(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
+	w.unconfine()
 	w.create(`{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"other"}}`)
 	w.commit(configMap("a", "red"))
 	w.source("shop", defaults)

@@ -11,16 +11,26 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// withoutAuthors serves Sources as they were stored before authors were recorded.
-type withoutAuthors struct{ api.Client }
+// withoutStatus serves Sources as they were stored before their status had a field.
+type withoutStatus struct {
+	api.Client
+	field string
+}
 
-func (c withoutAuthors) Get(ctx context.Context, k object.Key) (object.Object, error) {
+// unconfine makes the loop treat Sources like those of a version that did not confine them.
+func (w *world) unconfine() {
+	w.endTerm()
+	w.env.Client = withoutStatus{w.env.Client, "confined"}
+	w.beginTerm(w.hooks)
+}
+
+func (c withoutStatus) Get(ctx context.Context, k object.Key) (object.Object, error) {
 	o, err := c.Client.Get(ctx, k)
 	if err != nil {
 		return o, err
 	}
 	tree := o.Tree()
-	unstructured.RemoveNestedField(tree, "status", "author")
+	unstructured.RemoveNestedField(tree, "status", c.field)
 	return object.FromTree(tree)
 }
 
@@ -33,7 +43,7 @@ func TestStoredSourceIsFlagged(t *testing.T) {
 	w.endTerm()
 	w.repo.Git("update-index", "--add", "--cacheinfo", "160000,"+w.commit(configMap("a", "blue"))+",lib")
 	w.repo.Git("commit", "--quiet", "-m", "submodule")
-	w.env.Client = withoutAuthors{w.env.Client}
+	w.env.Client = withoutStatus{w.env.Client, "author"}
 	w.beginTerm(w.hooks)
 	s := w.sync("shop", unchanged)
 	if w.color("a") != "blue" || len(s.Status.SkippedSubmodules) != 1 || !meta.IsStatusConditionTrue(s.Status.Conditions, api.SourceUnrestricted) {

@@ -36,6 +36,7 @@ func (w *world) createStoreClass() {
 func TestLeavingDataNeedsOneApproval(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
+	w.unconfine()
 	w.create(`{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"other"}}`)
 	w.createStoreClass()
 	w.commit(formatConsumer("web"))

@@ -222,7 +222,14 @@ func (p *pass) compute(ctx context.Context) (*apply.Plan, error) {
 	if p.source.Status.Awaiting = m.awaited[:min(len(m.awaited), maxAwaited)]; m.failure != nil {
 		return nil, fmt.Errorf("%w: %w", errMovesUnknown, m.failure)
 	}
-	return plan, err
+	if err != nil {
+		return nil, err
+	}
+
+	if err := confinePlan(p.source, plan, p.rendering.Documents); err != nil {
+		return nil, err
+	}
+	return plan, nil
 }
 
 var errMovesUnknown = errors.New("find the objects that move between Sources")

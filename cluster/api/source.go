@@ -107,9 +107,9 @@ type SourceSpec struct {
 	// ServiceAccountName names the ServiceAccount in this namespace whose permissions
 	// the Source uses. Writing the spec requires permission to impersonate it. It is
 	// required on Kubernetes. By default the Source has the permissions of
-	// status.author.
-	// With a ServiceAccount, a project that names no namespace goes to this namespace instead
-	// of "default", unless its release is already there.
+	// status.author, within the limits of status.confined.
+	// With a ServiceAccount or status.confined, a project that names no namespace goes to this
+	// namespace instead of "default", unless its release is already there.
 	ServiceAccountName string `json:"serviceAccountName,omitempty"`
 	// DependsOn lists Sources that must be ready before a new commit is applied.
 	// Indirect dependencies count too. Those with the same repository and ref must have
@@ -301,6 +301,12 @@ type SourceStatus struct {
 	// Author is the last user who changed the spec, apart from suspend. Writ's API server
 	// sets it, and clients cannot. It is unused on Kubernetes.
 	Author *SourceUser `json:"author,omitempty"`
+	// Confined says that without a ServiceAccount, the Source changes only its own namespace
+	// and releaseNamespace. Writ's API server sets it on every new Source, and clients cannot.
+	Confined bool `json:"confined,omitempty"`
+	// ReleaseNamespace is the namespace of a confined Source's project at its first plan. Only a
+	// change of the spec's repo, path or environment resets it.
+	ReleaseNamespace string `json:"releaseNamespace,omitempty"`
 	// PartialRevision is a commit whose apply has started and not finished.
 	PartialRevision string `json:"partialRevision,omitempty"`
 	// SkippedSubmodules are the paths of submodules that are not checked out.

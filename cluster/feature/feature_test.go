@@ -116,7 +116,10 @@ func TestCheck(t *testing.T) {
 
 // derivedFields lists, as "Kind path", the fields added since the last release that need no
 // feature of their own, because only Writ writes them.
-var derivedFields = []string{}
+var derivedFields = []string{
+	"Source status.confined",         // only the server sets it
+	"Source status.releaseNamespace", // follows from status.confined
+}
 
 // The file has the fields of each type at the released commit 156237c7.
 func TestTableHasEveryNewField(t *testing.T) {

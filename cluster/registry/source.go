@@ -15,10 +15,13 @@ import (
 // recordSourceAuthor makes the user who writes the spec of a Source its author, and
 // requires that they may impersonate its ServiceAccount. Suspending and resuming
 // do not count, because they cannot change what is applied.
+//
+// It confines every Source but those that an earlier version has stored without a ServiceAccount.
 func (t *tx) recordSourceAuthor(k api.Kind, next, live object.Object, tree map[string]any) error {
 	spec := maps.Clone(child(tree, "spec"))
+	var was map[string]any
 	if !live.IsZero() {
-		was := child(live.Tree(), "spec")
+		was = child(live.Tree(), "spec")
 		if copyField(spec, was, "suspend"); reflect.DeepEqual(spec, was) {
 			return nil
 		}
@@ -35,6 +38,14 @@ func (t *tx) recordSourceAuthor(k api.Kind, next, live object.Object, tree map[s
 	if len(groups) > 0 {
 		author["groups"] = groups
 	}
-	child(tree, "status")["author"] = author
+
+	status := child(tree, "status")
+	status["author"] = author
+	if live.IsZero() || was["serviceAccountName"] != nil {
+		status["confined"] = true
+	}
+	if was["repo"] != spec["repo"] || was["path"] != spec["path"] || was["environment"] != spec["environment"] {
+		delete(status, "releaseNamespace")
+	}
 	return nil
 }

@@ -242,6 +242,10 @@ func (t *tx) updateStatusManaged(o object.Object, p preconditions, validation st
 	}
 	if api.SourceKind.Is(live) {
 		copyField(child(was, "status"), old, "author")
+		copyField(child(was, "status"), old, "confined")
+		if old["releaseNamespace"] != nil {
+			copyField(child(was, "status"), old, "releaseNamespace")
+		}
 	}
 	next, err := replaceStatus(live, was)
 	if err != nil {

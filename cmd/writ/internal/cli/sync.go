@@ -90,7 +90,7 @@ func (o *sourceOptions) register(cmd *cobra.Command) {
 	f.StringVarP(&o.spec.Environment, "env", "e", "", "environment in writ.yaml; in a checkout of the project, it also chooses the cluster")
 	f.StringArrayVarP(&o.inputs, "input", "i", nil, "program input, as name=value (repeatable)")
 	f.StringVar(&o.spec.Interval, "interval", "", "interval between checks for new commits and drift (default 1m)")
-	f.StringVar(&o.spec.ServiceAccountName, "service-account", "", "apply with the rights of this ServiceAccount; required on Kubernetes (default: your own rights)")
+	f.StringVar(&o.spec.ServiceAccountName, "service-account", "", "apply with the rights of this ServiceAccount; required on Kubernetes (default: yours, in the Source's and the project's namespace)")
 	f.StringSliceVar(&o.dependsOn, "depends-on", nil, "Source that must be ready first, as [NAMESPACE/]NAME (repeatable)")
 	f.StringArrayVar(&o.ignored, "ignore-field", nil, "field to leave to others, as KIND[/NAME]:PATH, such as Deployment/web:.spec.replicas (repeatable)")
 	f.BoolVar(&o.spec.SkipSubmodules, "skip-submodules", false, "do not check out Git submodules")

@@ -320,6 +320,12 @@ func PrintStatus(ctx context.Context, ui *terminal.Printer, c *client.Client, s 
 	switch {
 	case s.Spec.ServiceAccountName != "":
 		line("rights", "of ServiceAccount %s", s.Spec.ServiceAccountName)
+	case s.Status.Author != nil && s.Status.Confined:
+		scope := "namespace " + s.Namespace
+		if home := s.Status.ReleaseNamespace; home != "" && home != s.Namespace {
+			scope = "namespaces " + s.Namespace + " and " + home
+		}
+		line("rights", "of its author, %s, only in %s", s.Status.Author.Username, scope)
 	case s.Status.Author != nil:
 		line("rights", "of its author, %s", s.Status.Author.Username)
 	default:
