@@ -46,7 +46,8 @@ type AllOptions struct {
 	// Failed, when not nil, is told what is wrong with a target, which is then no
 	// error of All: the bundle has what is right of it, or is nil.
 	Failed func(Target, diag.List)
-	// ClassifyInputs narrows Bundle.SecretInputs and sets Bundle.Warnings. It
+	// ClassifyInputs narrows Bundle.SecretInputs, sets Bundle.KnownSecretInputs, and
+	// refuses a program that puts one of those outside a Secret. It
 	// evaluates a program that has Secrets and n inputs up to n+1 more times.
 	ClassifyInputs bool
 	// RedactErrors removes inputs from evaluation errors, unless the module has
@@ -102,6 +103,7 @@ func All(ctx context.Context, targets []Target, o AllOptions) ([]*Bundle, error)
 	err := g.Wait()
 	wrong -= spare(targets, bundles, problems)
 	wrong += checkSharedPatches(targets, bundles, problems)
+	wrong += checkSharedSecrets(bundles, problems)
 	var tooMany diag.List
 	if wrong > 0 && o.Failed != nil && (err == nil || errors.As(err, &tooMany)) {
 		for i, l := range problems {
@@ -282,6 +284,9 @@ func Merge(targets []Target, bundles []*Bundle, definitions ...Document) (*Bundl
 		out.Warnings = append(out.Warnings, b.Warnings...)
 		for name, value := range b.Inputs {
 			secret := slices.Contains(b.SecretInputs, name)
+			if slices.Contains(b.KnownSecretInputs, name) && !slices.Contains(out.KnownSecretInputs, name) {
+				out.KnownSecretInputs = append(out.KnownSecretInputs, name)
+			}
 			// Units may be given different values for one name.
 			if have, ok := out.Inputs[name]; ok && have != value {
 				name = targets[i].Unit + ":" + name
@@ -292,6 +297,7 @@ func Merge(targets []Target, bundles []*Bundle, definitions ...Document) (*Bundl
 			}
 		}
 	}
+	slices.Sort(out.KnownSecretInputs)
 	slices.Sort(out.SecretInputs)
 	out.SecretInputs = slices.Compact(out.SecretInputs)
 	c.unplace(definitions)

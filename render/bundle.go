@@ -54,8 +54,10 @@ type Bundle struct {
 	// SecretInputs name the Inputs that may reach a Secret: all those of a program
 	// that has one, unless AllOptions.ClassifyInputs has cleared them.
 	SecretInputs []string
-	// Warnings name dropped and unused values, and the fields outside Secrets that
-	// SecretInputs reach.
+	// KnownSecretInputs name the inputs that AllOptions.ClassifyInputs has found in a
+	// Secret, and that do not look public.
+	KnownSecretInputs []string
+	// Warnings name dropped and unused values.
 	Warnings diag.List
 	// Kubernetes has the project's settings for that target, or is nil.
 	Kubernetes *Kubernetes

@@ -210,7 +210,9 @@ func (o AllOptions) renderTarget(ctx context.Context, t Target, hasSecrets func(
 		err = redactFailure(ctx, render, options, t.Environment, problems)
 	}
 	if err == nil && o.ClassifyInputs && len(b.SecretInputs) > 0 {
-		b.classifyInputs(ctx, render, options, t.Environment)
+		if exposures := b.classifyInputs(ctx, render, options, t.Environment); len(exposures) > 0 {
+			return nil, exposures // no caller may show its documents
+		}
 		err = ctx.Err()
 	}
 	return b, err

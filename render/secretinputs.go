@@ -3,7 +3,6 @@ package render
 import (
 	"context"
 	"encoding/base64"
-	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -96,10 +95,12 @@ func (b *Bundle) IsSecret(d Document, path, text string) bool {
 // Secret: the program yields the same Secret values with unrelated values in
 // their place. That holds whatever the program does to an input. A cleared
 // input stays replaced, so two copies of a password cannot clear each other.
-func (b *Bundle) classifyInputs(ctx context.Context, render renderFunc, o Options, environment string) {
+//
+// It also sets b.KnownSecretInputs, and returns the fields that expose them.
+func (b *Bundle) classifyInputs(ctx context.Context, render renderFunc, o Options, environment string) (exposures diag.List) {
 	// An environment's name is public: it is part of the release's name.
 	suspects := slices.DeleteFunc(b.SecretInputs, func(name string) bool { return b.Inputs[name] == "" || b.Inputs[name] == environment })
-	b.SecretInputs = nil
+	b.SecretInputs, b.KnownSecretInputs = nil, nil
 	secrets, base := b.secretValues(), b
 	if len(suspects) > 1 { // commonly one evaluation clears all
 		all := o
@@ -107,7 +108,7 @@ func (b *Bundle) classifyInputs(ctx context.Context, render renderFunc, o Option
 			all = all.withProbe(name, unrelatedValue(b.Inputs[name]))
 		}
 		if probe, _ := render(ctx, all); probe != nil && slices.Equal(secrets, probe.secretValues()) {
-			return
+			return nil
 		}
 	}
 	for _, name := range suspects {
@@ -118,8 +119,13 @@ func (b *Bundle) classifyInputs(ctx context.Context, render renderFunc, o Option
 			continue
 		}
 		b.SecretInputs = append(b.SecretInputs, name)
-		b.warnOfExposure(name, secrets, base, probe)
+
+		if value := b.Inputs[name]; isKnownSecret(name, value, secrets, probe != nil) {
+			b.KnownSecretInputs = append(b.KnownSecretInputs, name)
+			exposures = append(exposures, b.findExposures(name, listSharedForms(value, secrets), base, probe)...)
+		}
 	}
+	return exposures
 }
 
 // withProbe returns options for a probe in which one input has another value.
@@ -151,49 +157,3 @@ func unrelatedValue(value string) string {
 }
 
 func isBoolean(value string) bool { return value == "true" || value == "false" }
-
-// warnOfExposure reports, once per document, a field outside Secret values that
-// derives from a secret input: it shares a part of the input with a Secret, or
-// it differs between base and probe. probe is nil if it failed.
-func (b *Bundle) warnOfExposure(name string, secrets []string, base, probe *Bundle) {
-	if isBoolean(b.Inputs[name]) {
-		return
-	}
-	var shared []string
-	for _, part := range splitInput(b.Inputs[name]) {
-		if forms := encodedForms(part); slices.ContainsFunc(forms, func(f string) bool { return occursIn(secrets, f) }) {
-			shared = append(shared, forms...)
-		}
-	}
-	var before, after map[string]string
-	if probe != nil {
-		before, after = base.indexFields(), probe.indexFields()
-	}
-	for _, d := range b.Documents {
-		for path, part := range d.Origin.Value().All() {
-			if part.Text == "" || isSecretValue(d, path) {
-				continue
-			}
-			text, probed := after[d.Origin.Path+path]
-			if probed && text != before[d.Origin.Path+path] || slices.ContainsFunc(shared, func(f string) bool { return occursIn([]string{part.Text}, f) }) {
-				b.Warnings = append(b.Warnings, diag.Diagnostic{
-					Code: "SecretInputExposed", Pos: d.Origin.Field(path), Object: d.Object.Key().String(), Path: path,
-					Message: fmt.Sprintf("input %q flows into a Secret and into this field, which plans and release records show in clear text", name),
-					Hint:    "refer to the Secret, such as with secretKeyRef, or use a separate input for what is public",
-				})
-				break
-			}
-		}
-	}
-}
-
-// indexFields returns the text of every field by its path in the program's value.
-func (b *Bundle) indexFields() map[string]string {
-	fields := map[string]string{}
-	for _, d := range b.Documents {
-		for path, part := range d.Origin.Value().All() {
-			fields[d.Origin.Path+path] = part.Text
-		}
-	}
-	return fields
-}

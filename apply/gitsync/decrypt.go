@@ -11,6 +11,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
+// NewSecretInputError explains why a Source cannot have an input.
+func NewSecretInputError(name string) error {
+	return fmt.Errorf("input %s is secret, and viewers can read a Source's inputs; instead, commit the Secret encrypted with SOPS "+
+		"and pass --decryption-secret, or create it with 'kubectl create secret' and refer to it by name", name)
+}
+
 // decryptRendering decrypts SOPS-encrypted Secrets with the Source's own keys. It never
 // uses the controller's, which would let any Source read another tenant's files.
 func (p *pass) decryptRendering(ctx context.Context) error {

@@ -75,7 +75,7 @@ type SourceSpec struct {
 	// Environment selects one of the project's environments, if it defines any.
 	Environment string `json:"environment,omitempty"`
 	// Inputs holds values that are passed to the configuration, as with writ apply
-	// --input.
+	// --input. Viewers can read them, so a commit that puts one into a Secret is refused.
 	Inputs map[string]string `json:"inputs,omitempty"`
 	// Interval is how often to poll the repository and check for drift, such as 5m. The
 	// default is 1m and the minimum is 5s.

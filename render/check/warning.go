@@ -25,7 +25,7 @@ var namedWarnings = []string{
 	schema.CodeDeprecated, schema.CodeRemoved, schema.CodeUnknownKind,
 	workload.CodeBlockedEviction, workload.CodeMissingRequest, workload.CodeObjectAsText,
 	workload.CodeUndeclaredPort, workload.CodeUnresolvedVariable, workload.CodeUnsplitCommand,
-	"Repeated", "Rule", "SecretInputExposed", "VENDOR",
+	"Repeated", "Rule", "VENDOR",
 }
 
 // IsWarningCode reports whether rendering or checking a project can warn with a code.

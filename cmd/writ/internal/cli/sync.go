@@ -15,12 +15,14 @@ import (
 	"github.com/spf13/pflag"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/writ-dev/writ/apply/gitsync"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy/gitops"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
+	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/locate"
 )
 
@@ -88,7 +90,7 @@ func (o *sourceOptions) register(cmd *cobra.Command) {
 	f.StringVar(&o.spec.Ref, "ref", "", "branch, tag or full commit ID (default: the repository's default branch)")
 	f.StringVar(&o.spec.Path, "path", "", "project directory in the repository (default: the root)")
 	f.StringVarP(&o.spec.Environment, "env", "e", "", "environment in writ.yaml; in a checkout of the project, it also chooses the cluster")
-	f.StringArrayVarP(&o.inputs, "input", "i", nil, "program input, as name=value (repeatable)")
+	f.StringArrayVarP(&o.inputs, "input", "i", nil, "program input that is not secret, as name=value (repeatable)")
 	f.StringVar(&o.spec.Interval, "interval", "", "interval between checks for new commits and drift (default 1m)")
 	f.StringVar(&o.spec.ServiceAccountName, "service-account", "", "apply with the rights of this ServiceAccount; required on Kubernetes (default: yours, in the Source's and the project's namespace)")
 	f.StringSliceVar(&o.dependsOn, "depends-on", nil, "Source that must be ready first, as [NAMESPACE/]NAME (repeatable)")
@@ -132,6 +134,9 @@ func (o *sourceOptions) source(namespace, name, repo string) (*api.Source, error
 		name, value, ok := strings.Cut(i, "=")
 		if !ok || name == "" {
 			return nil, terminal.Usagef("--input %q: want name=value", i)
+		}
+		if render.IsCredential(name, value) {
+			return nil, gitsync.NewSecretInputError(name)
 		}
 		if s.Spec.Inputs == nil {
 			s.Spec.Inputs = map[string]string{}
@@ -300,7 +305,16 @@ func (a *app) addSource(ctx context.Context, s *api.Source, update *gitops.Updat
 	}
 
 	err = a.reportSync(ctx, c.Direct, stored, f)
-	if err != nil {
+	if err == nil {
+		return nil
+	}
+
+	switch isReverted, revertErr := gitops.RevertSecretInput(ctx, c.Direct, s, update); {
+	case revertErr != nil:
+		return fmt.Errorf("remove the secret input from source %s/%s: %w", s.Namespace, s.Name, revertErr)
+	case isReverted:
+		a.ui.Step("note", "this change of source %s/%s is undone; viewers could read the input meanwhile, so replace its value", s.Namespace, s.Name)
+	default:
 		a.ui.Step("note", "source %s/%s is stored and keeps trying; correct it with --update, or delete it with 'writ sync remove'", s.Namespace, s.Name)
 	}
 	return err

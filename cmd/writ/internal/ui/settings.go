@@ -36,10 +36,6 @@ func (s *server) readSettings(ctx context.Context, r request) (v view, err error
 	if err != nil {
 		return v, err
 	}
-	isExposed := slices.ContainsFunc(b.Warnings, func(w diag.Diagnostic) bool { return w.Code == "SecretInputExposed" && w.Object == r.Key.String() })
-	if isExposed {
-		v.addNote("Values are hidden, because an input that flows into a Secret also reaches this document.")
-	}
 	v.Head = []string{"Setting", "Value in the project", "Source"}
 	var paths []string
 	walkFields("", d.Origin.Value(), func(path string, value lang.Value) {
@@ -47,7 +43,7 @@ func (s *server) readSettings(ctx context.Context, r request) (v view, err error
 			return
 		}
 		shown := cell{Text: value.Text, Class: "code"}
-		if isExposed || isFreeText(path) {
+		if isFreeText(path) {
 			shown = cell{Text: "hidden", Class: "dim"}
 		}
 		if actual, ok := render.Lookup(live, path); strings.HasSuffix(value.Text, ":unbuilt") {

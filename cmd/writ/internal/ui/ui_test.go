@@ -24,7 +24,6 @@ import (
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/object"
 	cluster "github.com/writ-dev/writ/cluster/server"
-	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/project"
 )
@@ -197,10 +196,9 @@ func TestSecretsAreNotShown(t *testing.T) {
 	f := newFixture(t)
 	const container = `image: "%s", args: [hunter2], env: [{name: PASSWORD, value: hunter2}], workingDir: /work`
 	secret := `{apiVersion: v1, kind: Secret, metadata: {name: s, namespace: default}, stringData: {password: hunter2}}`
-	f.create(secret, formatDeployment("default", "web", 0, fmt.Sprintf(container, "hunter2")), formatDeployment("default", "exposed", 0, "image: hunter2"))
+	f.create(secret, formatDeployment("default", "web", 0, fmt.Sprintf(container, "hunter2")))
 	b := must(render.Render(t.Context(), render.Options{Entry: "app.yaml", Evaluators: render.FrontEnds(), FS: fstest.MapFS{"app.yaml": {Data: []byte(
-		formatDeployment("default", "web", 3, fmt.Sprintf(container, "web:2")) + "\n---\n" + secret + "\n---\n" + formatDeployment("default", "exposed", 0, "image: hunter2"))}}}))
-	b.Warnings = diag.List{{Code: "SecretInputExposed", Object: api.Deployment.Key("default", "exposed").String()}}
+		formatDeployment("default", "web", 3, fmt.Sprintf(container, "web:2")) + "\n---\n" + secret)}}}))
 	source := `{apiVersion: writ.dev/v1alpha1, kind: Source, metadata: {name: s, namespace: default}, spec: {repo: "https://u:hunter2@git.example/r?token=hunter2", inputs: {a: hunter2}},
   status: {drift: ['Deployment.apps default/web .spec.env[name=A].value is "hunter2", not "a; b is hunter2"', ConfigMap default/c is missing],
     appliedRevision: main,
@@ -211,7 +209,6 @@ func TestSecretsAreNotShown(t *testing.T) {
 		return &Project{Environment: project.Environment{Bundle: b}}, nil
 	}})
 	expect(t, getPage(root, "default/Deployment/web"), "!hunter2", "env[PASSWORD].value", "web:2<small>differs", "3<small>differs from the cluster, which has 0", "/work</td>", "app.yaml:2:")
-	expect(t, getPage(root, "default/Deployment/exposed"), "!hunter2", "Values are hidden")
 	expect(t, getPage(root, "default/Source/s"), "!hunter2", "https://git.example/r", "deletes a claim", "writ sync approve s abc -n default",
 		".spec.env[name=A].value differs", "ConfigMap default/c is missing")
 	f.answer("/sources/s", 200, string(parseObject(strings.Replace(source, "pending:", "former:", 1)).JSON()))

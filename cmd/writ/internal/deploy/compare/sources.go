@@ -51,7 +51,7 @@ type change struct {
 
 // openChange loads both sides, and decides which builds to compare.
 func openChange(ctx context.Context, c project.Config, o Sources) (x *change, err error) {
-	c.Discover = true
+	c.Discover, c.ClassifyInputs = true, true
 	x = &change{sources: o}
 	if x.base, x.head, err = loadSides(ctx, c, o); err != nil {
 		return nil, err
