@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -18,6 +19,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
@@ -44,12 +46,17 @@ func IsWritten(fsys fs.FS, name string) bool {
 // namespace can have that name.
 const clusterDir = "_cluster"
 
+// ignoreFile lists the files with Secret values in the directory of a namespace.
+const ignoreFile = ".gitignore"
+
 // maxName bounds a file's name, in bytes; file systems end at 255.
 const maxName = 200
 
 // Written is what WriteDir did.
 type Written struct {
 	Files, Changed, Removed int
+	// Secrets is how many of the files Git ignores, because they hold Secret values.
+	Secrets int
 }
 
 // Output says of what project and environment a directory of rendered documents is.
@@ -78,6 +85,7 @@ func (o Output) in(dir string) Output {
 // there earlier and that are no longer rendered. Files that it did not write
 // are left alone; where one is in the way, nothing is written. What does not
 // change is not touched. Each file is complete or absent at any moment.
+// Only its owner can read a file with Secret values, and a .gitignore lists it.
 func WriteDir(dir string, of Output, docs []Document) (Written, error) {
 	of = of.in(dir)
 	if err := atomicfile.MkdirAll(dir, atomicfile.Options{Mode: 0o755}); err != nil {
@@ -97,15 +105,31 @@ func WriteDir(dir string, of Output, docs []Document) (Written, error) {
 	if err != nil {
 		return Written{}, err
 	}
-	if err := refuseStrangers(root, dir, names, before); err != nil {
+
+	w := Written{Files: len(names)}
+	ignores := map[string]string{}
+	for _, name := range names {
+		if want[name].hasPlainSecret() {
+			ignores[path.Join(path.Dir(name), ignoreFile)] += "/" + path.Base(name) + "\n"
+			w.Secrets++
+		}
+	}
+
+	all := slices.AppendSeq(slices.Clone(names), maps.Keys(ignores))
+	if err := refuseStrangers(root, dir, all, before); err != nil {
 		return Written{}, err
 	}
 	// The list comes first and is of both, so that an interrupted run loses no
 	// file out of sight.
-	if err := writeManifest(root, manifest{of, slices.Concat(before, names)}); err != nil {
+	if err := writeManifest(root, manifest{of, slices.Concat(before, all)}); err != nil {
 		return Written{}, err
 	}
-	w := Written{Files: len(names)}
+	for name, text := range ignores {
+		if _, err := writeFile(root, name, []byte(text), false); err != nil {
+			return Written{}, fmt.Errorf("write %s: %w", filepath.Join(dir, name), err)
+		}
+	}
+
 	var changed atomic.Int64
 	var g errgroup.Group
 	g.SetLimit(runtime.GOMAXPROCS(0))
@@ -115,7 +139,7 @@ func WriteDir(dir string, of Output, docs []Document) (Written, error) {
 			for _, name := range some {
 				b.Reset()
 				WriteYAML(&b, want[name].writtenTree())
-				is, err := writeFile(root, name, b.Bytes())
+				is, err := writeFile(root, name, b.Bytes(), want[name].hasPlainSecret())
 				if err != nil {
 					return fmt.Errorf("write %s: %w", filepath.Join(dir, name), err)
 				}
@@ -131,7 +155,7 @@ func WriteDir(dir string, of Output, docs []Document) (Written, error) {
 		return w, err
 	}
 	for _, name := range before {
-		if _, ok := want[name]; ok {
+		if _, ok := want[name]; ok || ignores[name] != "" {
 			continue
 		}
 		if err := root.Remove(filepath.FromSlash(name)); err == nil {
@@ -146,7 +170,12 @@ func WriteDir(dir string, of Output, docs []Document) (Written, error) {
 			return w, fmt.Errorf("sync %s: %w", dir, err)
 		}
 	}
-	return w, writeManifest(root, manifest{of, names})
+	return w, writeManifest(root, manifest{of, all})
+}
+
+func (d Document) hasPlainSecret() bool {
+	hasValues := func() bool { return len(d.Object.MemberJSON("data"))+len(d.Object.MemberJSON("stringData")) > 0 }
+	return api.Secret.Is(d.Object) && hasValues() && !d.IsEncrypted()
 }
 
 // StaleDirs are the directories that WriteDir wrote for a project and that are of no
@@ -264,7 +293,7 @@ func readManifest(root *os.Root) (m manifest, err error) {
 		return m, fmt.Errorf("read %s: %w; remove it and the rendered files", Manifest, err)
 	}
 	m.Files = slices.DeleteFunc(m.Files, func(name string) bool {
-		return !fs.ValidPath(name) || strings.Count(name, "/") != 1 || path.Ext(name) != ".yaml"
+		return !fs.ValidPath(name) || strings.Count(name, "/") != 1 || path.Ext(name) != ".yaml" && path.Base(name) != ignoreFile
 	})
 	return m, nil
 }
@@ -276,7 +305,7 @@ func writeManifest(root *os.Root, m manifest) error {
 	if err != nil {
 		return err
 	}
-	if _, err := writeFile(root, Manifest, append(b, '\n')); err != nil {
+	if _, err := writeFile(root, Manifest, append(b, '\n'), false); err != nil {
 		return fmt.Errorf("write %s: %w", Manifest, err)
 	}
 	return nil
@@ -306,16 +335,26 @@ func refuseStrangers(root *os.Root, dir string, names, before []string) error {
 
 // writeFile makes a file's content data, and reports whether it was not
 // already.
-func writeFile(root *os.Root, name string, data []byte) (bool, error) {
+func writeFile(root *os.Root, name string, data []byte, isSecret bool) (bool, error) {
 	name = filepath.FromSlash(name)
-	if have, err := root.ReadFile(name); err == nil && lang.IsSameText(have, data) {
+	o := atomicfile.Options{Mode: 0o644, ReplaceLink: true, NoSync: name != Manifest} // WriteDir syncs the documents together
+	if isSecret {
+		o.Mode, o.Secret = 0o600, true
+	}
+
+	have, err := root.ReadFile(name)
+	isChanged := err != nil || !lang.IsSameText(have, data)
+	if !isChanged && isSecret {
+		return false, root.Chmod(name, o.Mode) // an earlier version may have written it
+	}
+	if !isChanged {
 		return false, nil
 	}
+
 	if dir := filepath.Dir(name); dir != "." {
 		if err := root.Mkdir(dir, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
 			return false, err
 		}
 	}
-	// WriteDir syncs the documents together.
-	return true, atomicfile.WriteFileIn(root, name, data, atomicfile.Options{Mode: 0o644, ReplaceLink: true, NoSync: name != Manifest})
+	return true, atomicfile.WriteFileIn(root, name, data, o)
 }

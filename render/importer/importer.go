@@ -86,9 +86,7 @@ func Import(ctx context.Context, o Options) (*Result, error) {
 		return nil, err
 	}
 	im.noteCarriageReturns(files)
-	if files[source.SecretFile] != nil {
-		im.addNote("%s holds Secrets in plain text: do not commit it", filepath.Join(o.Dir, source.SecretFile))
-	}
+	im.ignoreSecrets(files)
 	if im.Files, err = writeFiles(o.Dir, files); err != nil {
 		return nil, err
 	}
@@ -99,6 +97,25 @@ func Import(ctx context.Context, o Options) (*Result, error) {
 	}
 	im.Files = append(im.Files, sources...)
 	return &im.Result, nil
+}
+
+// ignoreSecrets adds a .gitignore for the files that hold secrets in plain text.
+func (im *importer) ignoreSecrets(files map[string][]byte) {
+	var names []string
+	if files[source.SecretFile] != nil {
+		names = append(names, source.SecretFile)
+		im.addNote("%s holds Secrets in plain text, so Git ignores it; to deploy from Git, encrypt them with SOPS", filepath.Join(im.Dir, source.SecretFile))
+	}
+	for _, name := range slices.Sorted(maps.Keys(im.sources)) {
+		if im.sources[name].IsSecret {
+			names = append(names, name)
+			im.addNote("%s may hold credentials, so Git ignores it", filepath.Join(im.Dir, name))
+		}
+	}
+
+	if len(names) > 0 {
+		files[".gitignore"] = []byte("/" + strings.Join(names, "\n/") + "\n")
+	}
 }
 
 // convertManifests returns a project that renders the same documents.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/cluster/seal"
 	"github.com/writ-dev/writ/cluster/server"
 )
@@ -58,7 +59,11 @@ Each server has its own key file; 'writ status' shows the key that each one uses
 	a.outputFlag(list, &output)
 	cmd.AddCommand(&cobra.Command{
 		Use: "new FILE", Short: "Create a key file with one key", Example: "  writ key new /etc/writ/encryption.key", Args: cobra.ExactArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := git.Exclude(cmd.Context(), args[0]); err != nil {
+				return err
+			}
+
 			id, err := seal.CreateFile(args[0])
 			if err == nil {
 				_, err = fmt.Fprintln(a.out, id)

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/server"
 	"github.com/writ-dev/writ/cmd/writ/internal/admin/setup"
@@ -85,6 +86,9 @@ each a /12 to a /24.`,
 					return err
 				}
 				*path = abs
+			}
+			if err := git.Exclude(cmd.Context(), o.Data); err != nil {
+				return err
 			}
 			o.AuditMaxSize, o.Version, o.Logger = auditMaxSize<<20, host.Version(), a.logger(verbose)
 			o.SnapshotBytes = int64(snapshotKiB) << 10

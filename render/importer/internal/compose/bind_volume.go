@@ -18,8 +18,10 @@ import (
 const executableMode = 0o755
 
 var (
-	secretFile = regexp.MustCompile(`(?i)(^|/)(\.env(\..*)?|\.netrc|\.npmrc|\.pgpass|\.?htpasswd|id_(rsa|dsa|ecdsa|ed25519)|kubeconfig)$|` +
-		`\.(key|p12|pfx|jks|keystore|keytab|env)$|(^|[-_./])(secrets?|credentials?|passwords?|passwd|tokens?)($|[-_./])`)
+	// credentialFile is the part of secretFile that matches no source code.
+	credentialFile = regexp.MustCompile(`(?i)(^|/)(\.env(\..*)?|\.netrc|\.npmrc|\.pgpass|\.?htpasswd|id_(rsa|dsa|ecdsa|ed25519)|kubeconfig)$|` +
+		`\.(key|p12|pfx|jks|keystore|keytab|env)$`)
+	secretFile = regexp.MustCompile(credentialFile.String() + `|(^|[-_./])(secrets?|credentials?|passwords?|passwd|tokens?)($|[-_./])`)
 	// secretContent matches private keys, URLs with a password, and settings that give a
 	// credential a literal value.
 	secretContent = regexp.MustCompile(`(?im)PRIVATE KEY-----|://[^/\s:]*:[^/\s$]+@|` +

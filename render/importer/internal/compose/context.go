@@ -19,6 +19,8 @@ type File struct {
 	Data []byte
 	// Mode has the permissions, and fs.ModeDir or fs.ModeSymlink.
 	Mode fs.FileMode
+	// IsSecret marks a copied file whose name is that of credentials, such as .env.
+	IsSecret bool
 }
 
 // copyContext adds what a builder would get of a context to the new project, below dir.
@@ -46,6 +48,10 @@ func (c *converter) copyContext(b *build, dir string) error {
 		}
 
 		file, err := c.readEntry(name, entry, remaining)
+		if file.Mode.IsRegular() && credentialFile.MatchString(relative) {
+			file.IsSecret = true
+			file.Mode &= 0o700
+		}
 		remaining -= len(file.Data)
 		files[path.Join(dir, relative)] = file
 		return err

@@ -14,6 +14,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/client"
@@ -52,6 +53,12 @@ func Run(ctx context.Context, ui *terminal.Printer, c *client.Client, o Options,
 	j := &job{Options: o, ui: ui, client: c, report: report, now: time.Now}
 	if err := j.prepare(); err != nil {
 		return err
+	}
+
+	if j.target.bucket == "" {
+		if err := git.Exclude(ctx, j.Path); err != nil {
+			return err
+		}
 	}
 
 	if j.schedule == nil {

@@ -11,6 +11,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/controller"
@@ -106,6 +107,10 @@ func Restore(ctx context.Context, ui *terminal.Printer, connect func() (*client.
 		return result, err
 	}
 	if o.Server.Data != "" {
+		if err := git.Exclude(ctx, o.Server.Data); err != nil {
+			return result, err
+		}
+
 		result.BackupInfo, err = file.RestoreWith(o.Server, server.RestoreOptions{NewNodes: o.NewNodes})
 		if err == nil {
 			result.Logins = logins.ListValid(result.Objects)

@@ -13,6 +13,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/auth"
@@ -55,6 +56,10 @@ func Issue(ctx context.Context, c *client.Client, r Request) (Issued, error) {
 	}
 	cluster, err := c.ClusterInfo(ctx)
 	if err != nil {
+		return Issued{}, err
+	}
+
+	if err := git.Exclude(ctx, r.File); err != nil {
 		return Issued{}, err
 	}
 

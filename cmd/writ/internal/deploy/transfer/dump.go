@@ -17,6 +17,7 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
+	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/sleep"
@@ -36,6 +37,12 @@ func Dump(ctx context.Context, ui *terminal.Printer, site Site, o Options) (*Res
 
 	if err := s.requireSameProvider("dump"); err != nil {
 		return nil, err
+	}
+
+	if o.File != "-" {
+		if err := git.Exclude(ctx, o.File); err != nil {
+			return nil, err
+		}
 	}
 
 	err = writeOutput(o.File, s.ui.Out, func(w io.Writer) error {

@@ -34,6 +34,9 @@ func WriteRendered(ctx context.Context, ui *terminal.Printer, result *project.Re
 			return err
 		}
 		ui.Step("rendered", "%s: %d files, %d changed, %d removed  %.19s", dir, w.Files, w.Changed, w.Removed, r.Digest)
+		if w.Secrets > 0 {
+			ui.Step("note", "Git ignores the rendered Secrets in %s; to commit them, encrypt them and use 'git add --force'", dir)
+		}
 	}
 	if every {
 		return removeStaleDirs(ui, out, p)
