@@ -33,8 +33,11 @@ func isKnownSecret(name, value string, secrets []string, wasProbed bool) bool {
 		return wasProbed || isInSecret
 	}
 
-	hasPublicName := slices.Contains(publicWords, strings.ToLower(lastWord.FindString(name))) || strings.HasPrefix(name, "image_")
-	return isInSecret && !hasPublicName && len(value) >= minFragment
+	return isInSecret && !hasPublicName(name) && len(value) >= minFragment
+}
+
+func hasPublicName(name string) bool {
+	return slices.Contains(publicWords, strings.ToLower(lastWord.FindString(name))) || strings.HasPrefix(name, "image_")
 }
 
 // listSharedForms returns the encodings of those parts of an input that are in a Secret,
@@ -106,7 +109,9 @@ func checkSharedSecrets(bundles []*Bundle, problems []diag.List) (found int) {
 			continue
 		}
 		for name, value := range b.Inputs {
-			if !secrets[value] || len(value) < minFragment || slices.Contains(b.KnownSecretInputs, name) {
+			// A development database often has its user's name as the password.
+			isCoincidence := len(value) < minFragment || hasPublicName(name) && !IsCredential(name, value)
+			if !secrets[value] || isCoincidence || slices.Contains(b.KnownSecretInputs, name) {
 				continue
 			}
 			if exposures := b.findExposures(name, encodedForms(value), nil, nil); len(exposures) > 0 {
