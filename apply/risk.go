@@ -165,6 +165,9 @@ func holdsVolume(k object.Key) bool {
 // describeLoss says which data of its own an object loses when it is replaced by doc, or deleted
 // if doc is zero. It returns "" if none is lost.
 func describeLoss(live, doc object.Object) string {
+	if api.StatefulSet.Is(live) || api.Namespace.Is(live) || api.Definition.Is(live) {
+		return "" // their data is in other objects, which have risks of their own
+	}
 	if doc.IsZero() || !api.Secret.Is(live) && !api.ConfigMap.Is(live) {
 		return protect.DescribeDataLoss(live.Key())
 	}

@@ -99,12 +99,12 @@ func consentTo(plan *apply.Plan) []string { return apply.NameRisks(plan.ListRisk
 func reasons(plan *apply.Plan, gates api.SourceGates) (all []string) {
 	deletesTooMany := gates.MaxDeletes != nil && plan.CountDestroyed() > int(*gates.MaxDeletes)
 	for _, r := range plan.ListOpenRisks(nil) {
-		switch {
-		case r.Kind == apply.RiskMassDeletion:
-			deletesTooMany = deletesTooMany || gates.MaxDeletes == nil
-		case r.Kind == apply.RiskInterruption:
+		switch r.Kind {
+		case apply.RiskMassDeletion:
+			deletesTooMany = true
+		case apply.RiskInterruption:
 			all = append(all, describeInterruption(r))
-		case r.Kind == apply.RiskCutOff, gates.DeleteData != "allow":
+		default:
 			all = append(all, r.Text)
 		}
 	}

@@ -138,14 +138,8 @@ func TestRollbackAfter(t *testing.T) {
 
 	// A commit that was ready is not rolled back when it fails later.
 	w.commit(webWith("three"))
-	w.sync("shop", func(s *api.Source) { s.Spec.RollbackAfter, s.Spec.Gates.DeleteData = "1h", "allow" })
+	w.sync("shop", func(s *api.Source) { s.Spec.RollbackAfter = "1h" })
 	w.completeRollout()
-	w.change(api.PersistentVolumeClaim.Key("default", "data"), func(o object.Object) object.Object {
-		tree := o.Tree()
-		delete(tree["metadata"].(map[string]any), "finalizers")
-		o, _ = object.FromTree(tree)
-		return o
-	})
 	w.awaitReason("Succeeded")
 	w.change(web, func(o object.Object) object.Object {
 		tree := o.Tree()

@@ -229,17 +229,13 @@ type SourceUser struct {
 
 // SourceGates defines which plans require approval.
 type SourceGates struct {
-	// MaxDeletes is how many objects a plan may delete without approval. If unset,
-	// deleting all objects, or most of a large release, requires approval.
+	// MaxDeletes is how many objects a plan may delete or replace without approval.
+	// Deleting all objects, or most of a large release, always requires approval.
 	MaxDeletes *int32 `json:"maxDeletes,omitempty"`
 	// OpenAccess sets whether a plan that opens network access needs approval: "allow"
 	// (the default) applies it without approval, and "approve" waits for approval.
 	OpenAccess string `json:"openAccess,omitempty"`
-	// DeleteData sets whether a plan that deletes a PersistentVolumeClaim or
-	// PersistentVolume needs approval: "approve" (the default) waits for approval, and
-	// "allow" applies it without approval.
-	// No approval is needed for an object that already has the annotation "writ.dev/prune:
-	// allow", or whose Dependency has the deletionPolicy "delete".
+	// DeleteData is set only in Sources of earlier versions, and has no effect.
 	DeleteData string `json:"deleteData,omitempty"`
 }
 

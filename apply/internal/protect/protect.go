@@ -87,7 +87,7 @@ func hasOption(list, option string) bool {
 
 // statelessGroups are the API groups of add-ons whose objects their documents fully describe.
 var statelessGroups = []string{
-	api.Group, "apiextensions.k8s.io", "apiregistration.k8s.io", "autoscaling.k8s.io", "cert-manager.io", "cilium.io",
+	api.Group, "apiregistration.k8s.io", "autoscaling.k8s.io", "cert-manager.io", "cilium.io",
 	"gateway.networking.k8s.io", "keda.sh", "kyverno.io", "networking.istio.io", "policy.linkerd.io", "security.istio.io",
 	"traefik.containo.us", "traefik.io",
 }
@@ -96,15 +96,21 @@ var statelessGroups = []string{
 var statelessMonitors = []string{"AlertmanagerConfig", "PodMonitor", "Probe", "PrometheusRule", "ScrapeConfig", "ServiceMonitor"}
 
 // DescribeDataLoss says which data is lost if an object is deleted or replaced. It returns ""
-// only for kinds that are known to hold no data of their own. The data of a StatefulSet, a
-// Namespace or a CRD is in other objects.
+// only for kinds that are known to hold no data of their own.
 func DescribeDataLoss(k object.Key) string {
+	is := func(kind api.Kind) bool { return k.Group == kind.Group && k.Kind == kind.Kind }
 	_, isBuiltIn := builtin.Namespaced(k.Group, k.Kind)
 	switch {
-	case k == api.PersistentVolumeClaim.Key(k.Namespace, k.Name):
+	case is(api.PersistentVolumeClaim):
 		return "the data on its volume is lost, unless the volume's reclaim policy is Retain"
-	case k == api.PersistentVolume.Key("", k.Name):
+	case is(api.PersistentVolume):
 		return "the data on it is lost, unless its reclaim policy is Retain"
+	case is(api.StatefulSet):
+		return "its pods stop, and data that they keep outside retained claims is lost"
+	case is(api.Namespace):
+		return "all data in the namespace is lost"
+	case is(api.Definition):
+		return "the data of all its custom resources is lost"
 	case isBuiltIn, slices.Contains(statelessGroups, k.Group), reference.IsRoute(k):
 		return ""
 	case k.Group == "monitoring.coreos.com" && slices.Contains(statelessMonitors, k.Kind):

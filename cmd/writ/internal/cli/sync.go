@@ -67,22 +67,22 @@ func (f *syncFlags) waits(cmd *cobra.Command) {
 
 // sourceOptions is a Source as flags say it.
 type sourceOptions struct {
-	spec                    api.SourceSpec
-	inputs, unset           []string
-	dependsOn               []string
-	ignored                 []string
-	notify                  []string
-	notification            api.SourceNotification
-	secret                  string
-	webhook                 string
-	decryption              string
-	signers                 string
-	pgp                     string
-	keepRemoved             bool
-	maxDeletes              int32
-	approve                 bool
-	deleteData, reportDrift bool
-	print, update           bool
+	spec          api.SourceSpec
+	inputs, unset []string
+	dependsOn     []string
+	ignored       []string
+	notify        []string
+	notification  api.SourceNotification
+	secret        string
+	webhook       string
+	decryption    string
+	signers       string
+	pgp           string
+	keepRemoved   bool
+	maxDeletes    int32
+	approve       bool
+	reportDrift   bool
+	print, update bool
 }
 
 func (o *sourceOptions) register(cmd *cobra.Command) {
@@ -107,10 +107,9 @@ func (o *sourceOptions) register(cmd *cobra.Command) {
 	f.StringVar(&o.pgp, "openpgp-keys", "", "require commits to be signed by a key in this armored OpenPGP key file")
 	f.BoolVar(&o.keepRemoved, "orphan", false, "orphan objects removed from the configuration instead of pruning them")
 	f.BoolVar(&o.spec.Adopt, "adopt", false, "adopt existing objects")
-	f.Int32Var(&o.maxDeletes, "max-deletes", -1, "require approval to prune or replace more objects than this (default: all or most of the release)")
+	f.Int32Var(&o.maxDeletes, "max-deletes", -1, "require approval to prune or replace more objects than this")
 	aliasFlag(cmd, "max-deletes", "allow-deletes")
 	f.BoolVar(&o.approve, "approve-access", false, "require approval for changes that open network access")
-	f.BoolVar(&o.deleteData, "delete-claims", false, "prune claims and volumes without approval")
 	f.StringVar(&o.spec.RollbackAfter, "rollback-after", "", "restore the last ready revision if a commit fails or is not ready within this time, such as 10m")
 	f.BoolVar(&o.reportDrift, "report-drift", false, "report drift instead of correcting it")
 	f.BoolVar(&o.update, "update", false, "if the Source exists, change the settings that are given, and keep the others")
@@ -173,9 +172,6 @@ func (o *sourceOptions) source(namespace, name, repo string) (*api.Source, error
 	}
 	if o.approve {
 		s.Spec.Gates.OpenAccess = "approve"
-	}
-	if o.deleteData {
-		s.Spec.Gates.DeleteData = "allow"
 	}
 	if o.reportDrift {
 		s.Spec.Drift = "report"

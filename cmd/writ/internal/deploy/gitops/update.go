@@ -20,7 +20,7 @@ import (
 // settingFields maps the flags of writ sync add to the fields of a Source's spec.
 var settingFields = map[string]string{
 	"adopt": "adopt", "allowed-signers": "verify.allowedSigners", "approve-access": "gates.openAccess",
-	"decryption-secret": "decryption", "delete-claims": "gates.deleteData", "depends-on": "dependsOn",
+	"decryption-secret": "decryption", "depends-on": "dependsOn",
 	"env": "environment", "ignore-field": "ignoreFields", "input": "inputs", "interval": "interval",
 	"max-deletes": "gates.maxDeletes", "notify": "notifications", "openpgp-keys": "verify.openPGPKeys",
 	"orphan": "prune", "path": "path", "ref": "ref", "report-drift": "drift", "rollback-after": "rollbackAfter",
