@@ -401,7 +401,7 @@ func TestGuard(t *testing.T) {
 	for _, rest := range []*render.Bundle{bundle(t, docs[:2]...), render.FromObjects(nil)} {
 		p := w.plan(rest)
 		_, err := apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: rest})
-		if err == nil || !strings.Contains(err.Error(), "of the 24 objects of release default/app") || !strings.Contains(diag.From(err)[0].Hint, "--allow-deletes 2") {
+		if err == nil || !strings.Contains(err.Error(), "of the 24 objects of the release") || !strings.Contains(diag.From(err)[0].Hint, "--accept delete:2") {
 			t.Errorf("error is %v", err)
 		}
 	}

@@ -37,19 +37,35 @@ func TestRisksComeFirstAndUnfolded(t *testing.T) {
 		top, _, _ = strings.Cut(top, "web-000")
 		for _, want := range []string{
 			"gone is deleted", "the data on its volume is lost", "safe leaves the release but is kept", "scratch is replaced",
-			"needs --allow-replace PersistentVolumeClaim/data", "grants ClusterRole cluster-admin to User", ".spec.storageClassName: fast",
+			"grants ClusterRole cluster-admin to User", ".spec.storageClassName: fast",
 		} {
 			if !strings.Contains(top, want) {
 				t.Errorf("%s lacks %q at the top:\n%s", format, want, top)
 			}
 		}
-		if strings.Contains(out, "PersistentVolumeClaim/scratch") || format == "html" && strings.Contains(out, "<i>") {
+		if format == "html" && strings.Contains(out, "<i>") {
 			t.Errorf("%s:\n%s", format, top)
 		}
 	}
 	r.MarkObserved()
-	if out := formatAll(t, r)["text"]; !strings.Contains(out, "safe is deleted") || strings.Contains(out, "--allow-replace") {
+	if out := formatAll(t, r)["text"]; !strings.Contains(out, "safe is deleted") {
 		t.Errorf("observed changes:\n%s", out)
+	}
+}
+
+func TestReviewOfAReleaseNamesItsConsent(t *testing.T) {
+	r := compare(t, review.Pair{
+		Environment: "prod", IsRelease: true, Namespace: "default", PredictInterruptions: true,
+		Old: bundle(t, claim("data", "slow", ""), claim("scratch", "slow", ""), claim("unused", "slow", "")),
+		New: bundle(t, claim("data", "fast", ""), claim("scratch", "fast", `"writ.dev/replace":"allow"`)),
+	})
+
+	for format, out := range formatAll(t, r) {
+		for _, want := range []string{"prod: --accept delete:pvc/data, or an approval in sync", "unused is no longer in the documents, and is kept"} {
+			if !strings.Contains(out, want) {
+				t.Errorf("%s lacks %q:\n%s", format, want, out)
+			}
+		}
 	}
 }
 

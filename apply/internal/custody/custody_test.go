@@ -99,7 +99,7 @@ func TestCompare(t *testing.T) {
 		{"last consumer removed", "a web.db=a", "a", ""},
 		{"one consumer removed", "web.db=shared job.db=shared", "web.db=shared", ""},
 		{"another app gains an instance", "a web.db=a job.db=a", "a web.db=a web.more=own", ""},
-		{"instance removed", "a", "", "a"},
+		{"instance removed", "a", "", ""},
 		{"removed with its data", "web.db=temporary", "", ""},
 		{"renamed and deleted", "web.db=temporary", "site.db=temporary", "web-db>site-db"},
 		{"without data", "web.db=stateless", "site.db=stateless", ""},

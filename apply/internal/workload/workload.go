@@ -84,7 +84,7 @@ func ListClaims(o object.Object) (claims []object.Key) {
 
 // ListTemplateClaims returns the claims that a StatefulSet's templates give its replicas.
 func ListTemplateClaims(o object.Object) (claims []object.Key) {
-	if !api.StatefulSet.Is(o) {
+	if o.IsZero() || !api.StatefulSet.Is(o) {
 		return nil
 	}
 	set, err := api.Decode[appsv1.StatefulSet](o)

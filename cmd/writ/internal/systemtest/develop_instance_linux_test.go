@@ -34,7 +34,7 @@ func TestInstanceUnderUp(t *testing.T) {
 
 	r := newRootlessReader(t, parts)
 	harness.WriteFile(t, filepath.Join(r.home, "notes", "db.cue"), instanceProject)
-	harness.WriteFile(t, filepath.Join(r.home, "notes", "writ.yaml"), "name: notes\nedition: 2027\n")
+	harness.WriteFile(t, filepath.Join(r.home, "notes", "writ.yaml"), "name: notes\n")
 	r.runCommand("cd notes", "", "")
 	r.runCommand("writ up", "...\nCtrl-C stops everything.\n...\n", "background")
 

@@ -183,7 +183,7 @@ func TestTrafficJudge(t *testing.T) {
 	start := time.Now()
 	plain := changes.Project{Apps: []changes.App{{ID: 1}}}
 	recreated := changes.Project{Apps: []changes.App{{ID: 1, IsRecreated: true}}}
-	interrupting := &apply.Plan{Interruptions: []apply.Interruption{{Reason: apply.InterruptionNoOverlap}}}
+	interrupting := &apply.Plan{ProtectsAvailability: true, Interruptions: []apply.Interruption{{Reason: apply.InterruptionNoOverlap}}}
 	failed := []trafficCall{{From: "1", Start: start, Error: "refused"}}
 
 	useInstance := func(j *trafficJudge, id int) {
