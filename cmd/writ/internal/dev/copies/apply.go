@@ -14,7 +14,7 @@ import (
 	"github.com/writ-dev/writ/render/project"
 )
 
-// recordTimeout bounds the last step of an apply: reading the URLs and writing the mark.
+// recordTimeout bounds the last step of an apply: reading the URLs and the new objects, and writing the mark.
 const recordTimeout = 10 * time.Second
 
 // Apply creates or updates a copy, and waits for it.
@@ -132,9 +132,6 @@ func (c *Copy) create(ctx context.Context, o deploy.Options) (_ *Mark, isNew boo
 	}
 
 	m := &Mark{Format: markFormat, Identity: c.Identity}
-	if !c.IsGuest {
-		m.Claims = []string{}
-	}
 	c.renew(m)
 	holder, err := encodeHolder(object.Object{}, m, c.holderLabels)
 	if err != nil {
@@ -181,8 +178,6 @@ func (c *Copy) Begin(ctx context.Context, lock *Lock, o deploy.Options) (*deploy
 	}
 
 	c.renew(lock.mark)
-	lock.mark.recordClaims(change.Plan)
-	lock.mark.Generated = c.generated
 	return change, writeMark(ctx, c.Cluster.Direct, lock.mark, c.holderLabels)
 }
 
@@ -208,7 +203,8 @@ func (c *Copy) Record(ctx context.Context, lock *Lock, o deploy.Options, outcome
 	if outcome == nil {
 		m.URLs, listErr = listURLs(ctx, c.Cluster, c.Rendered.Documents)
 	}
-	return errors.Join(outcome, listErr, writeMark(ctx, c.Cluster.Direct, m, nil))
+	_, observeErr := m.observe(ctx, c.Cluster, c.expected)
+	return errors.Join(outcome, listErr, observeErr, writeMark(ctx, c.Cluster.Direct, m, nil))
 }
 
 func (c *Copy) printResult(m *Mark) {

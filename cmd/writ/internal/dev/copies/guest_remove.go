@@ -2,17 +2,13 @@ package copies
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/writ-dev/writ/cluster/access"
-	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
-	"github.com/writ-dev/writ/cmd/writ/internal/dev/isolate"
 )
 
 // guestSurvey is what a namespace has of its guest, apart from the mark and the lock.
@@ -70,32 +66,21 @@ func removeGuest(ctx context.Context, ui *terminal.Printer, c *deploy.Cluster, m
 
 // read updates the survey. It includes the objects whose deletion has begun.
 func (s *guestSurvey) read(ctx context.Context, ui *terminal.Printer, c *deploy.Cluster, m *Mark) error {
-	kinds, err := c.Direct.Kinds(ctx)
-	if errors.As(err, new(*api.IncompleteDiscoveryError)) {
-		ui.StepOnce("warning", fmt.Sprintf("it is unknown whether the copy leaves objects of some kinds: %v", err))
-	} else if err != nil {
-		return fmt.Errorf("read API discovery: %w", err)
-	}
-	kinds = slices.DeleteFunc(slices.Clone(kinds), func(k api.Kind) bool { return !k.Namespaced })
-
-	objects, unlisted, err := listContents(ctx, c.Direct, kinds, m)
+	found, err := m.observe(ctx, c, nil)
 	if err != nil {
 		return err
 	}
-	isHeld, err := findHeldByOthers(ctx, c, m, objects)
-	if err != nil {
-		return err
+	if found.undiscovered != nil {
+		ui.StepOnce("warning", fmt.Sprintf("it is unknown whether the copy leaves objects of some kinds: %v", found.undiscovered))
 	}
 
 	s.own = nil
-	s.unlisted = unlisted
+	s.unlisted = found.unlisted
 	var others []object.Object
-	for _, o := range objects {
-		hasLabel := isLabeled(o) && o.Meta().Labels[isolate.Label] == m.label
-		isRecorded := m.hasGenerated(o.Key()) && (isGenerated(o) || isByCluster(o))
+	for _, o := range found.objects {
 		switch {
-		case o.Key() == m.getHolderKey(), isHeld[o.Key()]:
-		case hasLabel, isRecorded:
+		case o.Key() == m.getHolderKey(), found.others.has(o):
+		case m.owns(o):
 			s.own = append(s.own, o)
 			s.uids[o.Meta().UID] = true
 		default:
@@ -124,50 +109,4 @@ func (s *guestSurvey) selectDependents(objects []object.Object) (dependents []ob
 			return dependents
 		}
 	}
-}
-
-// findHeldByOthers returns the objects of the other releases and instances in a guest's namespace.
-// They may have taken a name that the guest no longer uses.
-func findHeldByOthers(ctx context.Context, c *deploy.Cluster, m *Mark, objects []object.Object) (map[object.Key]bool, error) {
-	releases, err := c.List(ctx, api.ReleaseKind, api.ListOptions{Namespace: m.Namespace})
-	if err != nil {
-		return nil, fmt.Errorf("list the releases in namespace %s: %w", m.Namespace, err)
-	}
-
-	isHeld := map[object.Key]bool{}
-	for _, o := range releases.Items {
-		if o.Name() == m.Release {
-			continue
-		}
-
-		release, err := api.Decode[api.Release](o)
-		if err != nil {
-			return nil, err
-		}
-		for _, item := range release.Spec.Inventory {
-			isHeld[object.Key{Group: item.Group, Kind: item.Kind, Namespace: item.Namespace, Name: item.Name}] = true
-		}
-	}
-
-	for _, o := range objects {
-		if isLabeled(o) || isGenerated(o) {
-			continue
-		}
-		for _, provisioned := range access.ReadInstanceStatus(o).Provisioned {
-			isHeld[provisioned.Key(m.Namespace)] = true
-		}
-	}
-
-	var claims []object.Key
-	for _, o := range objects {
-		if isHeld[o.Key()] {
-			claims = append(claims, listClaimEntries(m.Namespace, o)...)
-		}
-	}
-	for _, o := range objects {
-		if matchesAnyEntry(claims, o.Key()) {
-			isHeld[o.Key()] = true
-		}
-	}
-	return isHeld, nil
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/destination"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
@@ -51,9 +50,9 @@ type Copy struct {
 	// sourceRelease is the name of the environment's release.
 	sourceRelease string
 	derived       *isolate.Copy
-	// holderLabels and generated are for the mark. Each plan sets them.
+	// holderLabels and expected are for the mark. Each plan sets them.
 	holderLabels map[string]string
-	generated    []object.Key
+	expected     holdings
 }
 
 // Close closes idle connections.

@@ -48,12 +48,11 @@ type Mark struct {
 	// Expires is zero for a copy that never does.
 	Expires time.Time `json:"expires,omitzero"`
 	URLs    []string  `json:"urls,omitempty"`
-	// Claims has patterns for the names of the claims that the copy has ever had, since the
-	// claims of instances lack its label. It is nil for a copy from before this field.
-	Claims []string `json:"claims,omitzero"`
-	// Generated names the objects that a guest has ever had and that may lack its label, such as
-	// the objects of instances. Each name was free when it was added.
-	Generated []object.Key `json:"generated,omitempty"`
+	// Owned maps the UIDs of the objects that the copy has created, and that lack its label, to
+	// their kinds. These are objects such as the claims of StatefulSets and instances.
+	Owned map[string]string `json:"owned,omitempty"`
+	// Foreign has the UIDs of the objects that existed before the copy needed their names.
+	Foreign []string `json:"foreign,omitempty"`
 
 	// uid and label are the holder's, and isDeleted says that its deletion has begun.
 	uid, label string
@@ -83,7 +82,7 @@ func parseMark(holder object.Object) (*Mark, error) {
 		return nil, nil
 	}
 
-	m := &Mark{uid: meta.UID, label: meta.Labels[isolate.Label], isDeleted: meta.DeletionTimestamp != ""}
+	m := &Mark{Owned: map[string]string{}, uid: meta.UID, label: meta.Labels[isolate.Label], isDeleted: meta.DeletionTimestamp != ""}
 	if err := json.Unmarshal([]byte(text), m); err != nil || m.Format != markFormat {
 		hint := "use the version of Writ that created it, or delete it with kubectl"
 		return nil, newError(hint, "%s has an annotation %s that is not in the format %s", holder.Key(), markAnnotation, markFormat)

@@ -1,6 +1,7 @@
 package copies
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -90,9 +91,8 @@ func (c *Copy) plan(ctx context.Context, o apply.Options, m *Mark) (*deploy.Chan
 		}
 	}
 
-	if c.IsGuest {
-		c.generated, err = c.listGenerated(ctx, m, change.Plan)
-		if err != nil {
+	if c.IsGuest || m != nil {
+		if err := c.reserveNames(ctx, cmp.Or(m, &Mark{Identity: c.Identity, Owned: map[string]string{}}), change.Plan); err != nil {
 			return nil, err
 		}
 	}

@@ -131,7 +131,7 @@ func (l *Lock) Remove(ctx context.Context, ui *terminal.Printer, c *deploy.Clust
 	m := l.mark
 	err := l.Hold(ctx, func(ctx context.Context) error {
 		m.State = Removing
-		if err := m.recordClaimTemplates(ctx, c.Direct); err != nil {
+		if _, err := m.observe(ctx, c, nil); err != nil {
 			return err
 		}
 		if err := writeMark(ctx, c.Direct, m, nil); err != nil {
@@ -291,7 +291,7 @@ func awaitVolumes(ctx context.Context, ui *terminal.Printer, c api.Client, m *Ma
 			spec := reference.Node{Value: o.Tree()}.Get("spec")
 			switch {
 			case spec.Text("claimRef.namespace") != m.Namespace:
-			case m.IsGuest && !m.hasGenerated(api.PersistentVolumeClaim.Key(m.Namespace, spec.Text("claimRef.name"))):
+			case m.IsGuest && m.Owned[spec.Text("claimRef.uid")] == "":
 			case spec.Text("persistentVolumeReclaimPolicy") == "Delete":
 				pending = append(pending, o.Name())
 			default:

@@ -2,8 +2,8 @@ package copies
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -38,38 +38,31 @@ var injectors = []string{"pilot-discovery", "cert-manager", "trust-manager", "ci
 const scaffoldManager = "manager"
 
 func surveyNamespace(ctx context.Context, c *deploy.Cluster, m *Mark) (s survey, _ error) {
-	namespace := m.Namespace
-	kinds, err := c.Direct.Kinds(ctx)
-	if incomplete, ok := errors.AsType[*api.IncompleteDiscoveryError](err); ok {
-		s.unlisted = append(s.unlisted, fmt.Sprintf("some kinds (%v)", incomplete))
-	} else if err != nil {
-		return s, fmt.Errorf("read API discovery: %w", err)
-	}
-	kinds = slices.DeleteFunc(slices.Clone(kinds), func(k api.Kind) bool { return !k.Namespaced })
-
-	objects, unlisted, err := listContents(ctx, c.Direct, kinds, m)
+	found, err := m.observe(ctx, c, nil)
 	if err != nil {
 		return s, err
 	}
-	releases, err := c.List(ctx, api.ReleaseKind, api.ListOptions{Namespace: namespace})
-	if err != nil {
-		return s, fmt.Errorf("list the releases in namespace %s: %w", namespace, err)
+
+	s.unlisted = found.unlisted
+	if found.undiscovered != nil {
+		s.unlisted = append(s.unlisted, fmt.Sprintf("some kinds (%v)", found.undiscovered))
 	}
 
-	// What Writ generates has no label of the copy, and is the copy's unless others use Writ here.
-	hasNeighbor := len(releases.Items) > 0 || slices.ContainsFunc(objects, func(o object.Object) bool {
+	// What else Writ generates, such as the Job of a workflow, is the copy's unless others use Writ here.
+	hasNeighbor := found.hasNeighbor || slices.ContainsFunc(found.objects, func(o object.Object) bool {
 		return (api.DependencyKind.Is(o) || api.ServiceInstanceKind.Is(o)) && !isLabeled(o) && !isGenerated(o)
 	})
 
-	s.unlisted = append(s.unlisted, unlisted...)
-	for _, o := range objects {
+	for _, o := range found.objects {
 		switch {
 		case o.Meta().DeletionTimestamp != "":
-		case m.isForeignClaim(o):
-			s.foreign = append(s.foreign, formatName(o))
-		case isLabeled(o), isGenerated(o) && !hasNeighbor:
+		case m.owns(o) && !found.others.has(o):
 			s.own = append(s.own, o)
-		case !isDerived(o, kinds):
+		case isRetained(o):
+			s.foreign = append(s.foreign, formatName(o))
+		case isGenerated(o) && !hasNeighbor:
+			s.own = append(s.own, o)
+		case !isDerived(o, found.kinds):
 			s.foreign = append(s.foreign, formatName(o))
 		}
 	}
@@ -95,11 +88,10 @@ func listContents(ctx context.Context, c api.Client, kinds []api.Kind, m *Mark) 
 
 	for i, k := range kinds {
 		name := strings.TrimSuffix(k.Resource+"."+k.Group, ".")
-		isOfKind := func(entry object.Key) bool { return entry.Group == k.Group && entry.Kind == k.Kind }
 		switch {
 		case errs[i] == nil:
 			objects = append(objects, lists[i].Items...)
-		case apierrors.IsForbidden(errs[i]) && m.IsGuest && !slices.ContainsFunc(m.Generated, isOfKind): // a guest looks only for its own
+		case apierrors.IsForbidden(errs[i]) && m.IsGuest && !slices.Contains(slices.Collect(maps.Values(m.Owned)), k.Kind): // a guest looks only for its own
 		case apierrors.IsForbidden(errs[i]):
 			unlisted = append(unlisted, name+" (forbidden)")
 		case !apierrors.IsNotFound(errs[i]): // otherwise the kind has just gone
@@ -135,6 +127,13 @@ func isGenerated(o object.Object) bool {
 	return isMarked && slices.Contains(managers, api.ManagerApply)
 }
 
+// isRetained reports whether an object is a claim or part of an instance, which may outlast its release.
+func isRetained(o object.Object) bool {
+	isOfInstance := o.Meta().Annotations[api.AnnotationInstance] != "" || slices.Contains(listManagers(o), api.ManagerProvisioner)
+	mayHoldData := api.PersistentVolumeClaim.Is(o) || isOfInstance && !api.OfferKind.Is(o)
+	return mayHoldData && len(o.Meta().OwnerReferences) == 0
+}
+
 // isDerived reports whether an object exists only because of the namespace, or of another object
 // that has a place in it.
 func isDerived(o object.Object, namespaced []api.Kind) bool {
@@ -146,8 +145,10 @@ func isDerived(o object.Object, namespaced []api.Kind) bool {
 
 // isByCluster reports whether only controllers have written an object. A manager that
 // deploys for somebody, such as Flux's, is none of them.
-func isByCluster(o object.Object) bool {
-	managers := listManagers(o)
+func isByCluster(o object.Object) bool { return areOfCluster(listManagers(o), o) }
+
+// areOfCluster is isByCluster for some of an object's managers.
+func areOfCluster(managers []string, o object.Object) bool {
 	if len(managers) == 0 {
 		// Writ's controllers record none, but neither does the creator of an object without fields.
 		return api.PersistentVolumeClaim.Is(o) || api.Endpoints.Is(o) || api.EndpointSlice.Is(o)
