@@ -14,6 +14,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
+	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/apply/internal/canaryplan"
 	"github.com/writ-dev/writ/apply/internal/facts"
 	"github.com/writ-dev/writ/apply/internal/order"
@@ -40,6 +41,9 @@ type Options struct {
 	// By names the user who applies, and Source the origin of the documents. Both are
 	// stored in the release's history.
 	By, Source string
+	// Origin is the project's repository, if that is known. The release of another
+	// repository is an error without Adopt.
+	Origin git.Origin
 	// Rollback is the number of the revision that the bundle restores, or zero if the
 	// plan is not a rollback. [ComputeRollback] sets it.
 	Rollback int64
@@ -204,6 +208,9 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 
 	p := newPlanner(c, kinds, b, o)
 	p.release, p.given, p.warnings = r, given, r.Warnings
+	if err := p.checkRepository(); err != nil {
+		return nil, err
+	}
 	p.openFacts(ctx, p.findStatedFacts())
 	if p.cluster, err = clusterID(ctx, c); err != nil {
 		return nil, err

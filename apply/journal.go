@@ -222,5 +222,11 @@ func (j *journal) rebase(ctx context.Context, rest *Plan) (*Record, error) {
 		record.SetResult(&spec.Journal, result)
 	}
 	record.DropPassedJobs(&spec)
-	return buildUpdate(current, spec)
+
+	rec, err := buildUpdate(current, spec)
+	if err != nil {
+		return nil, err
+	}
+	rec.Object, err = record.EncodeRelease(rest.Record.Object, rest.Namespace, rest.Release, spec) // with the plan's notes
+	return rec, err
 }

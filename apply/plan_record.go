@@ -85,7 +85,7 @@ func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 		spec.PendingHooks, spec.Installing = string(post), p.installing
 	}
 	isRecorded := !r.Object.IsZero() && r.Matches(spec, p.finished) && record.HasFacts(r.Object, p.facts.Stated) &&
-		record.ReadUnprotected(r.Object) == p.findUnprotected()
+		record.ReadUnprotected(r.Object) == p.findUnprotected() && !p.isFromOtherRepository()
 	if isRecorded && !plan.Asks() && !r.IsIncomplete() && r.Damage == nil {
 		return nil, nil
 	}

@@ -23,7 +23,7 @@ func (p *planner) recordNotes(plan *Plan) (err error) {
 	// Restored documents are not compiled again, so they lack some of the warnings.
 	restores := p.options.Rollback > 0 || p.options.repairs > 0
 	if plan.Record != nil && !restores {
-		plan.Record.Object, err = record.AddNotes(plan.Record.Object, p.facts.Stated, p.findUnprotected(), p.standing)
+		plan.Record.Object, err = record.AddNotes(plan.Record.Object, p.facts.Stated, p.findUnprotected(), p.findOrigin(), p.standing)
 	}
 	return err
 }

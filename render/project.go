@@ -554,3 +554,21 @@ func DefaultName(dir string) string {
 	}
 	return name
 }
+
+// genericName matches the directory names that many repositories use for their configuration.
+var genericName = regexp.MustCompile(`^(cluster|conf|config|configs|configuration|deploy|deployments?|gitops|infra|infrastructure|k8s|kube|kubernetes|manifests|ops|writ)$`)
+
+// SuggestName returns the name for a new project in dir. In a Git repository, a generic
+// name such as deploy gives way to that of a parent directory.
+func SuggestName(dir string) string {
+	name := DefaultName(dir)
+	for dir, _ := filepath.Abs(dir); dir != filepath.Dir(dir); dir = filepath.Dir(dir) { // a failure ends the loop
+		if genericName.MatchString(name) {
+			name = DefaultName(dir)
+		}
+		if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil {
+			return name
+		}
+	}
+	return DefaultName(dir)
+}

@@ -217,6 +217,7 @@ func (p *pass) compute(ctx context.Context) (*apply.Plan, error) {
 
 	o, m := p.buildPlanOptions(), &mover{pass: p}
 	o.Mover = m
+	o.Origin = git.FindOrigin(ctx, p.source.Spec.Repo)
 	p.recorder = newRecorder(p.client, o)
 	plan, err := apply.Compute(ctx, p.recorder.expose(), p.rendering.Bundle, o)
 	if p.source.Status.Awaiting = m.awaited[:min(len(m.awaited), maxAwaited)]; m.failure != nil {

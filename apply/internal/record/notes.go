@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
@@ -20,6 +21,8 @@ const (
 	AnnotationFacts = "writ-facts"
 	// AnnotationUnprotected has the protections that the project turned off, as JSON.
 	AnnotationUnprotected = "writ-unprotected"
+	// AnnotationOrigin has the repository that the release belongs to, as JSON.
+	AnnotationOrigin = "writ-origin"
 	// AnnotationWarnings has a digest of each standing warning of the last apply.
 	AnnotationWarnings = "writ-warnings"
 )
@@ -43,6 +46,14 @@ func ReadUnprotected(release object.Object) (off render.Unprotected) {
 	return off
 }
 
+// ReadOrigin returns the repository of a Release, which may be zero.
+func ReadOrigin(release object.Object) (origin git.Origin) {
+	if !release.IsZero() {
+		_ = json.Unmarshal([]byte(release.Meta().Annotations[AnnotationOrigin]), &origin) // damaged text names none
+	}
+	return origin
+}
+
 // ListRepeated returns the warnings that a Release, which may be zero, has recorded.
 func ListRepeated(release object.Object, warnings []string) []string {
 	if release.IsZero() {
@@ -53,8 +64,8 @@ func ListRepeated(release object.Object, warnings []string) []string {
 	return slices.DeleteFunc(slices.Clone(warnings), func(text string) bool { return !slices.Contains(recorded, digestWarning(text)) })
 }
 
-// AddNotes returns a Release with the stated facts, the protections and the standing warnings of an apply.
-func AddNotes(release object.Object, stated render.Facts, off render.Unprotected, warnings []string) (object.Object, error) {
+// AddNotes returns a Release with the stated facts, the protections, the origin and the standing warnings of an apply.
+func AddNotes(release object.Object, stated render.Facts, off render.Unprotected, origin git.Origin, warnings []string) (object.Object, error) {
 	decoded, err := api.Decode[api.Release](release)
 	if err != nil {
 		return release, err
@@ -70,9 +81,10 @@ func AddNotes(release object.Object, stated render.Facts, off render.Unprotected
 	maps.Copy(typed.Annotations, decoded.Annotations)
 	typed.Annotations[AnnotationFacts] = formatNote(stated)
 	typed.Annotations[AnnotationUnprotected] = formatNote(off)
+	typed.Annotations[AnnotationOrigin] = formatNote(origin)
 	typed.Annotations[AnnotationWarnings] = strings.Join(digests, ",")
 	maps.DeleteFunc(typed.Annotations, func(name, value string) bool {
-		return value == "" && (name == AnnotationFacts || name == AnnotationUnprotected || name == AnnotationWarnings)
+		return value == "" && slices.Contains([]string{AnnotationFacts, AnnotationUnprotected, AnnotationOrigin, AnnotationWarnings}, name)
 	})
 	return api.Encode(api.ReleaseKind, &typed)
 }
@@ -82,7 +94,7 @@ func HasFacts(release object.Object, stated render.Facts) bool {
 	return formatNote(ReadFacts(release)) == formatNote(stated)
 }
 
-func formatNote[T render.Facts | render.Unprotected](note T) string {
+func formatNote[T render.Facts | render.Unprotected | git.Origin](note T) string {
 	text, _ := json.Marshal(note) // strings and Booleans always encode
 	if string(text) == "{}" {
 		return ""

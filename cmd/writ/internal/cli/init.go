@@ -45,6 +45,9 @@ func (a *app) initCmd() *cobra.Command {
 current directory). It renders, passes its tests and runs without changes. Your own files
 are never overwritten. It also runs 'writ vendor', so that editors find the library.
 
+The project is named after DIR. In a Git repository, a generic name such as deploy gives way
+to that of the parent directory.
+
 If DIR is the top of a Git repository with Flux or Argo CD objects, kustomizations or charts,
 write only a writ.yaml that proposes the repository's roots, exclusions, values files and
 plugins. To create a project there instead, pass --language.`,
@@ -141,8 +144,8 @@ func (a *app) scaffold(dir, language string) error {
 	return a.vendorProject(dir, editor.Options{Languages: []render.Language{render.Language(language)}}, "")
 }
 
-// encodeDefaultName returns the line of writ.yaml that names a project after its directory.
+// encodeDefaultName returns the line of writ.yaml that names a new project.
 func encodeDefaultName(dir string) ([]byte, error) {
-	line, err := yaml.Marshal(map[string]string{"name": render.DefaultName(dir)})
+	line, err := yaml.Marshal(map[string]string{"name": render.SuggestName(dir)})
 	return bytes.TrimSpace(line), err
 }

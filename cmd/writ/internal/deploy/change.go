@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -138,8 +139,17 @@ func (c *Cluster) PlanBundle(ctx context.Context, p *project.Project, environmen
 }
 
 func (c *Cluster) computePlan(ctx context.Context, p *project.Project, b *render.Bundle, o apply.Options) (*Change, error) {
+	o.Origin = c.readOrigin(ctx, p)
 	plan, err := apply.Compute(ctx, c, b, c.completeOptions(o))
 	return c.newChange(ctx, p, b, plan, err)
+}
+
+// readOrigin returns the repository of p or, if that is nil, of the project that --env refers to.
+func (c *Cluster) readOrigin(ctx context.Context, p *project.Project) git.Origin {
+	if p = cmp.Or(p, c.selected); p == nil {
+		return git.Origin{}
+	}
+	return git.ReadOrigin(ctx, p.Dir)
 }
 
 func (c *Cluster) completeOptions(o apply.Options) apply.Options {
@@ -238,6 +248,7 @@ func (c *Cluster) PlanRollback(ctx context.Context, number int64, o Options) (*C
 		return nil, err
 	}
 
+	o.Origin = c.readOrigin(ctx, nil)
 	plan, err := apply.ComputeRollbackAfterDeletions(ctx, c, number, c.completeOptions(o.Options), o.Timeout, func(d diag.Diagnostic) {
 		c.ui.Step("waiting", "up to %s: %s: %s", o.Timeout, d.Object, d.Message)
 	})

@@ -34,6 +34,8 @@ type Cluster struct {
 	// Home is the namespace that writ.yaml gives the environment of --env. Only
 	// [Connector.Connect] sets it, and it may be empty.
 	Home string
+	// selected is the project of that environment.
+	selected *project.Project
 
 	ui           *terminal.Printer
 	kind         apply.Target

@@ -99,6 +99,7 @@ func (f Connector) Connect() (*Cluster, error) {
 	}
 
 	c.Home = cmp.Or(e.Namespace, p.File.Namespace)
+	c.selected = p
 	return c, nil
 }
 
