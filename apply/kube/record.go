@@ -51,17 +51,21 @@ const markOutcome = "outcome"
 
 // The notes of a release's last apply, which are written from its annotations.
 const (
-	markFacts    = "facts"
-	markWarnings = "warnings"
+	markFacts       = "facts"
+	markWarnings    = "warnings"
+	markOrigin      = "origin"
+	markUnprotected = "unprotected"
 )
 
 // markAnnotations has the annotation that each mark is read as.
 var markAnnotations = map[string]string{
-	markIncomplete: api.AnnotationIncomplete,
-	markApplier:    record.AnnotationApplier,
-	markOutcome:    api.AnnotationOutcome,
-	markFacts:      record.AnnotationFacts,
-	markWarnings:   record.AnnotationWarnings,
+	markIncomplete:  api.AnnotationIncomplete,
+	markApplier:     record.AnnotationApplier,
+	markOutcome:     api.AnnotationOutcome,
+	markFacts:       record.AnnotationFacts,
+	markWarnings:    record.AnnotationWarnings,
+	markOrigin:      record.AnnotationOrigin,
+	markUnprotected: record.AnnotationUnprotected,
 }
 
 const (
@@ -111,7 +115,7 @@ func configMap(record object.Object, marks map[string]string, version string) (o
 	}
 	// What people look for is legible; what counts is in spec.
 	data := map[string]any{"format": format}
-	for _, mark := range []string{markFacts, markWarnings} {
+	for _, mark := range []string{markFacts, markWarnings, markOrigin, markUnprotected} {
 		if note := record.Meta().Annotations[markAnnotations[mark]]; note != "" {
 			data[mark] = note
 		}
