@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/secret"
@@ -90,13 +91,23 @@ const (
 )
 
 // adviseOnSharedObject says what to do with a document that another release holds.
-func adviseOnSharedObject(document object.Object) string {
+func (p *planner) adviseOnSharedObject(document object.Object, holder *record.Holder) string {
 	const rename = "if only the project's directory name differs, set name in writ.yaml"
 	if api.ServiceClassKind.Is(document) || api.BlueprintKind.Is(document) {
 		return "a class serves the whole cluster, so only one release can own it: move it to a project of its own, " +
 			"apply that project with --adopt, and leave the class out of each environment that shares this cluster; " + rename
 	}
+	if p.isSibling(holder) {
+		return "leave it out of one of the two environments, or " + siblingHint
+	}
 	return "remove it from one of the two releases; --adopt takes it over from the other; " + rename
+}
+
+// mayAdoptFrom reports whether Adopt covers a document. It does not take the workloads of
+// another environment, which would replace that environment piece by piece.
+func (p *planner) mayAdoptFrom(holder *record.Holder, document object.Object) bool {
+	isWorkload := slices.ContainsFunc(api.Workloads, func(k api.Kind) bool { return k.Is(document) })
+	return p.options.Adopt && (!isWorkload || !p.isSibling(holder))
 }
 
 // checkDocument returns why a document cannot be part of the release, if it cannot.
@@ -113,8 +124,8 @@ func (p *planner) checkDocument(ctx context.Context, it *item) (code, message, h
 		return codeRecord, "is a release record, which only Writ may write", "remove it from the documents; apply a plan file unmodified, as 'writ plan --out' wrote it"
 	case record.IsReserved(it.Key) && !p.backend.servesWritKinds():
 		return codeRecord, reservedMessage, reservedHint
-	case holder != nil && !p.options.Adopt && !it.moved && !p.release.Outranks(holder, it.live):
-		return "APPLY002", "belongs to release " + holder.Name(), adviseOnSharedObject(it.doc)
+	case holder != nil && !p.mayAdoptFrom(holder, it.doc) && !it.moved && !p.release.Outranks(holder, it.live):
+		return "APPLY002", "belongs to release " + holder.Name(), p.adviseOnSharedObject(it.doc, holder)
 	case it.live.IsZero():
 	case !p.options.Adopt && p.release.FindHiddenAdopter(it.live) != "":
 		return "APPLY002", "belongs to release " + p.release.FindHiddenAdopter(it.live), "remove it from this release; --adopt takes it back"

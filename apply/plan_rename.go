@@ -32,6 +32,13 @@ func (p *planner) resolveIdentity(ctx context.Context) error {
 		return err
 	}
 
+	if old != nil && p.isSibling(old) && !slices.Contains(r.Spec.RenamedFrom, old.Identify()) {
+		return diag.List{{
+			Code:    "APPLY002",
+			Message: fmt.Sprintf("what release %s/%s declares belongs to release %s, which is another environment in writ.yaml", p.options.Namespace, p.options.Release, old.Name()),
+			Hint:    siblingHint,
+		}}
+	}
 	if old != nil && isAllowed {
 		p.renamed = old
 		return p.inheritRecord(ctx)
@@ -48,6 +55,13 @@ func (p *planner) resolveIdentity(ctx context.Context) error {
 		r.Spec.PodLabel = label
 	}
 	return nil
+}
+
+const siblingHint = "give each environment its own namespace in writ.yaml, or its own cluster"
+
+// isSibling reports whether a release is that of another environment which the project lists.
+func (p *planner) isSibling(h *record.Holder) bool {
+	return slices.Contains(p.given.Siblings, h.Object.Name())
 }
 
 // inheritRecord gives p.release the pod label, the protections and the progress of p.renamed.

@@ -63,6 +63,8 @@ type Bundle struct {
 	Kubernetes *Kubernetes
 	// Unprotected is the result of [Project.FindUnprotected] for the bundle's environment.
 	Unprotected Unprotected
+	// Siblings names the releases of the project's other environments.
+	Siblings []string
 	// Split tells how a single CUE program was evaluated, if it could have been in parts.
 	Split *split.Summary
 }

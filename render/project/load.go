@@ -2,6 +2,7 @@ package project
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -388,13 +389,18 @@ func (r *Result) mergePrograms(name string, programs []why.Rendering) (e Environ
 	if err == nil {
 		e.Bundle, err = e.WithGateway(r.Project.findGateway(e.Spec))
 	}
-	if settings := r.Project.File.Kubernetes.Override(e.Spec.Kubernetes); settings != nil && e.Bundle != nil {
-		e.Bundle = new(*e.Bundle) // environments can share a program's bundle
-		e.Kubernetes = settings
+	if e.Bundle == nil {
+		return e, err
 	}
-	if off := r.Project.File.FindUnprotected(e.Spec); off != (render.Unprotected{}) && e.Bundle != nil {
-		e.Bundle = new(*e.Bundle)
-		e.Unprotected = off
+
+	e.Bundle = new(*e.Bundle) // environments can share a program's bundle
+	e.Kubernetes = cmp.Or(r.Project.File.Kubernetes.Override(e.Spec.Kubernetes), e.Kubernetes)
+	e.Unprotected = r.Project.File.FindUnprotected(e.Spec)
+	for _, other := range r.Project.File.Environments {
+		if other.Name != name {
+			release, _ := r.Project.Release(other)
+			e.Siblings = append(e.Siblings, release)
+		}
 	}
 	return e, err
 }
