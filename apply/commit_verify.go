@@ -257,6 +257,7 @@ func (cm *commit) verifyRecord() error {
 	for _, d := range docs {
 		want[d.Key()] = true
 	}
+	want[api.Namespace.Key("", cm.plan.Namespace)] = true // see addHomeNamespace
 	for _, o := range cm.plan.Objects {
 		if o.Action == Create && !want[o.Key] {
 			return rejectPlan(o.Key.String(), "", "the plan creates an object that is not among its documents")

@@ -229,6 +229,9 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 		return nil, err
 	}
 	p.pack = sync.OnceValues(func() ([]byte, error) { return record.Pack(slices.Collect(documentsOf(p.recorded)), p.origins) })
+	if err := p.addHomeNamespace(ctx); err != nil {
+		return nil, err
+	}
 	if err := p.separateHooks(); err != nil {
 		return nil, err
 	}
@@ -357,6 +360,8 @@ type planner struct {
 	cluster  string
 	// given is the bundle as Compute received it.
 	given *render.Bundle
+	// unlisted is the Namespace that addHomeNamespace has added, if any.
+	unlisted object.Key
 	// renamed is the release that the plan renames, or nil.
 	renamed *record.Holder
 	// others are the releases that objects are taken over from.

@@ -227,8 +227,8 @@ type ObjectPlan struct {
 	// CheckedBy is the Service of a webhook of the release that did not answer the dry run.
 	// The object was validated offline, and is written after the webhook's repair.
 	CheckedBy object.Key `json:"checkedBy,omitzero"`
-	// Unlisted reports whether an updated object stays outside the release, as the claims
-	// of a StatefulSet do.
+	// Unlisted reports whether a written object stays outside the release, as the claims
+	// of a StatefulSet and a namespace without a document do.
 	Unlisted bool `json:"unlisted,omitempty"`
 	// ReplaceAllowed is set only in the plan files of earlier versions, and has no effect.
 	ReplaceAllowed bool `json:"replaceAllowed,omitempty"`

@@ -21,6 +21,7 @@ func (p *planner) planDocuments(ctx context.Context) error {
 	for _, d := range p.bundle.Documents {
 		it := &item{origin: d.Origin, doc: d.Object}
 		it.Key, it.Pos = d.Object.Key(), d.Origin.Pos
+		it.Unlisted = it.Key == p.unlisted
 		var err error
 		if it.kind, _, err = p.kinds.of(ctx, it.Key); err != nil {
 			return err

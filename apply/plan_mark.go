@@ -30,7 +30,7 @@ func (p *planner) buildMark(it *item) string {
 
 	// A record that the user may not read can still list an adopted object.
 	mayHaveRival := it.Adopted && p.release.MayMissOthers && (it.From == "" || owner != "")
-	if !p.needsMark(it.Key) && !mayHaveRival && owner != release && !p.needsMarkAfterRename(it) {
+	if it.Unlisted || !p.needsMark(it.Key) && !mayHaveRival && owner != release && !p.needsMarkAfterRename(it) {
 		return ""
 	}
 

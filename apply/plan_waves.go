@@ -50,7 +50,7 @@ func (p *planner) readWaves(ctx context.Context) (map[*item]int, error) {
 	next := first
 	for _, it := range slices.Backward(p.items) {
 		switch {
-		case it.Unlisted: // it precedes the object that it belongs to
+		case it.Unlisted && it.Key != p.unlisted: // it precedes the object that it belongs to
 			waves[it] = next
 		case !written[it.Key]:
 			waves[it] = first

@@ -561,14 +561,17 @@ var genericName = regexp.MustCompile(`^(cluster|conf|config|configs|configuratio
 // SuggestName returns the name for a new project in dir. In a Git repository, a generic
 // name such as deploy gives way to that of a parent directory.
 func SuggestName(dir string) string {
+	const maxLength = 50 // namespaces and releases append an environment's name
+	shorten := func(name string) string { return strings.TrimRight(name[:min(len(name), maxLength)], "-") }
+
 	name := DefaultName(dir)
 	for dir, _ := filepath.Abs(dir); dir != filepath.Dir(dir); dir = filepath.Dir(dir) { // a failure ends the loop
 		if genericName.MatchString(name) {
 			name = DefaultName(dir)
 		}
 		if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil {
-			return name
+			return shorten(name)
 		}
 	}
-	return DefaultName(dir)
+	return shorten(DefaultName(dir))
 }

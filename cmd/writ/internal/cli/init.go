@@ -46,7 +46,8 @@ current directory). It renders, passes its tests and runs without changes. Your 
 are never overwritten. It also runs 'writ vendor', so that editors find the library.
 
 The project is named after DIR. In a Git repository, a generic name such as deploy gives way
-to that of the parent directory.
+to that of the parent directory. Each environment gets its own namespace, which its first
+apply creates.
 
 If DIR is the top of a Git repository with Flux or Argo CD objects, kustomizations or charts,
 write only a writ.yaml that proposes the repository's roots, exclusions, values files and
@@ -116,7 +117,8 @@ func (a *app) scaffold(dir, language string) error {
 		}
 	}
 
-	name, err := encodeDefaultName(dir)
+	name := render.SuggestName(dir)
+	nameLine, err := yaml.Marshal(map[string]string{"name": name}) // a name such as 123 needs quotes
 	if err != nil {
 		return err
 	}
@@ -126,7 +128,8 @@ func (a *app) scaffold(dir, language string) error {
 		if err != nil {
 			return err
 		}
-		b = bytes.Replace(b, []byte("name: NAME"), name, 1)
+		b = bytes.Replace(b, []byte("name: NAME"), bytes.TrimSpace(nameLine), 1)
+		b = bytes.ReplaceAll(b, []byte("namespace: NAME"), []byte("namespace: "+name))
 		if err := atomicfile.WriteFile(filepath.Join(dir, e.Name()), b, atomicfile.Options{Mode: 0o644, Exclusive: true}); err != nil {
 			return err
 		}
@@ -142,10 +145,4 @@ func (a *app) scaffold(dir, language string) error {
 	}
 
 	return a.vendorProject(dir, editor.Options{Languages: []render.Language{render.Language(language)}}, "")
-}
-
-// encodeDefaultName returns the line of writ.yaml that names a new project.
-func encodeDefaultName(dir string) ([]byte, error) {
-	line, err := yaml.Marshal(map[string]string{"name": render.SuggestName(dir)})
-	return bytes.TrimSpace(line), err
 }

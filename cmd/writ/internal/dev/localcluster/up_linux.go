@@ -9,12 +9,9 @@ import (
 	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/apply"
-	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/gctuning"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
@@ -258,32 +255,12 @@ func storeHelloImage(b *render.Bundle) error {
 	return err
 }
 
-// createNamespace creates the release's namespace unless a document does. In a
-// shared cluster, an administrator would have.
-func createNamespace(ctx context.Context, c *client.Client, b *render.Bundle, name string) error {
-	if slices.ContainsFunc(b.Documents, func(d render.Document) bool { return d.Object.Key() == api.Namespace.Key("", name) }) {
-		return nil
-	}
-	o, err := api.Encode(api.Namespace, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}})
-	if err != nil {
-		return err
-	}
-	if _, err := c.Create(ctx, o); !apierrors.IsAlreadyExists(err) {
-		return err
-	}
-	return nil
-}
-
 // commitEnvironment plans an environment, prints the plan and commits it. It returns the
 // change to wait for, which is nil where pods cannot run.
 func (w *watcher) commitEnvironment(ctx context.Context, p *project.Project, e project.Environment) (*deploy.Change, error) {
 	ui := w.UI
 	o := w.options
 
-	_, namespace := p.Release(e.Spec)
-	if err := createNamespace(ctx, w.client, e.Bundle, namespace); err != nil {
-		return nil, err
-	}
 	change, err := deploy.NewLocalCluster(ui, w.client).PlanEnvironment(ctx, p, e, apply.Options{Adopt: true, ForceFields: []string{"all"}, KeepData: true, Observe: o.Observe, SkipCanaries: true})
 	if err != nil {
 		return nil, o.suggestReset(err)

@@ -3,8 +3,10 @@
 name: NAME
 environments:
   dev:
+    namespace: NAME-dev
     inputs: {replicas: 1}
   prod:
+    namespace: NAME-prod
     inputs: {replicas: 3}
 # On Kubernetes, declared dependencies become NetworkPolicies.
 kubernetes:

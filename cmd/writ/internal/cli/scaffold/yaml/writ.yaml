@@ -3,7 +3,9 @@
 name: NAME
 environments:
   dev:
+    namespace: NAME-dev
   prod:
+    namespace: NAME-prod
 units:
   web:
     entry: .
