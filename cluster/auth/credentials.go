@@ -61,11 +61,12 @@ type Credentials struct {
 	signing   *signingKeys
 	verified  verifiedTokens
 
-	mu       sync.Mutex // guards serving, client, external, servers
-	servers  []string
-	external *tls.Certificate
-	serving  *tls.Certificate
-	client   *tls.Certificate
+	mu        sync.Mutex // guards serving, client, external, servers, namespace
+	servers   []string
+	namespace string
+	external  *tls.Certificate
+	serving   *tls.Certificate
+	client    *tls.Certificate
 
 	adminMu         sync.Mutex // guards admin, its files and adminGeneration
 	adminGeneration string
@@ -239,6 +240,13 @@ func (c *Credentials) WriteNodeKubeconfig(path, server string) error {
 	return c.writeKubeconfig(path, server, BootstrapUser, map[string]any{"token": c.token})
 }
 
+// SetNamespace sets the namespace that kubeconfigs select from now on.
+func (c *Credentials) SetNamespace(name string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.namespace = name
+}
+
 // SetServers sets the members' URLs that kubeconfigs list from now on.
 func (c *Credentials) SetServers(urls []string) {
 	c.mu.Lock()
@@ -249,15 +257,22 @@ func (c *Credentials) SetServers(urls []string) {
 func (c *Credentials) writeKubeconfig(path, server, user string, credential map[string]any) error {
 	cluster := map[string]any{"server": server, "certificate-authority-data": base64.StdEncoding.EncodeToString(c.authority.pem)}
 	c.mu.Lock()
+	namespace := c.namespace
 	if len(c.servers) > 1 {
 		cluster["extensions"] = []any{map[string]any{"name": api.ExtensionServers, "extension": map[string]any{"urls": c.servers}}}
 	}
 	c.mu.Unlock()
+
+	context := map[string]any{"cluster": "writ", "user": user}
+	if namespace != "" {
+		context["namespace"] = namespace
+	}
+
 	b, err := yaml.Marshal(map[string]any{
 		"apiVersion": "v1", "kind": "Config", "current-context": "writ",
 		"clusters": []any{map[string]any{"name": "writ", "cluster": cluster}},
 		"users":    []any{map[string]any{"name": user, "user": credential}},
-		"contexts": []any{map[string]any{"name": "writ", "context": map[string]any{"cluster": "writ", "user": user}}},
+		"contexts": []any{map[string]any{"name": "writ", "context": context}},
 	})
 	if err != nil {
 		return err

@@ -34,6 +34,7 @@ func (s *Server) updateKubeconfigs(p *parts) error {
 		return nil
 	}
 	p.creds.SetServers(urls)
+	p.creds.SetNamespace(s.o.Namespace)
 	err := errors.Join(p.creds.WriteNodeKubeconfig(s.NodeKubeconfig(), p.reach.nodes), p.creds.WriteAdminKubeconfig(s.AdminKubeconfig(), p.reach.local))
 	if err == nil {
 		err = s.writeRemoteKubeconfig(p.reach)

@@ -79,6 +79,8 @@ type Options struct {
 	// Data is the directory that holds the cluster's state. It is created if it does
 	// not exist.
 	Data string
+	// Namespace is the namespace that [Server.AdminKubeconfig] selects. Empty means "default".
+	Namespace string
 	// Listen is the TCP address of the API, as host:port. Port 0 picks a free port.
 	Listen string
 	// Advertise is the host or host:port at which nodes reach the API. The default is

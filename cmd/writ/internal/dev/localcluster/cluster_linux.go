@@ -56,6 +56,7 @@ func startCluster(ctx context.Context, fail context.CancelCauseFunc, run *runDir
 	if err := gitops.AddToServer(&options, true, restrictions); err != nil {
 		return nil, err
 	}
+	options.Namespace = run.namespace
 	s, err := server.New(options)
 	if err != nil {
 		return nil, err

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/gctuning"
@@ -308,12 +306,7 @@ func suggestAtExit(ctx context.Context, ui *terminal.Printer, c *client.Client) 
 }
 
 func printUsage(ui *terminal.Printer, run *runDir) {
-	flag := ""
-	if run.namespace != metav1.NamespaceDefault {
-		flag = " -n " + run.namespace
-	}
-
-	ui.Step("look", "writ logs -f%[1]s · writ exec%[1]s WORKLOAD -- COMMAND · writ get all%[1]s · writ get refused%[1]s", flag)
+	ui.Step("look", "writ logs -f · writ exec WORKLOAD -- COMMAND · writ get all · writ get refused")
 	ui.Step("kubectl", "export KUBECONFIG=%s", shellword.Quote(run.kubeconfig()))
 	fmt.Fprintf(ui.Err, "\n%s\n\n", terminal.Paint(ui.ErrColor, terminal.Dim, "Ctrl-C stops everything."))
 }
