@@ -88,8 +88,6 @@ type Options struct {
 	// Defaulted includes defaulted fields in [Plan.Drift]. Otherwise they are only
 	// counted.
 	Defaulted bool
-	// AllWarnings leaves [Plan.RepeatedWarnings] empty, so that every warning is printed.
-	AllWarnings bool
 	// IgnoreFields lists fields to ignore in addition to those in the documents'
 	// [api.AnnotationIgnoreFields].
 	IgnoreFields []IgnoreRule
@@ -354,8 +352,6 @@ type planner struct {
 	items    []*item
 	facts    *facts.Set
 	warnings []string
-	// standing are the warnings that last until the documents or the cluster change.
-	standing []string
 	revision uint64
 	cluster  string
 	// given is the bundle as Compute received it.

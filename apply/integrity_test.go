@@ -3,8 +3,10 @@ package apply_test
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -32,6 +34,33 @@ func encode(t testing.TB, p *apply.Plan) []byte {
 		t.Fatal(err)
 	}
 	return text
+}
+
+// TestRepeatedWarningsInPlanFile decodes a field that release 156237c7 wrote.
+func TestRepeatedWarningsInPlanFile(t *testing.T) {
+	p := newWorld(t).plan(bundle(t, configMap("a", "k", "1")))
+	p.Warnings = []string{"new", "a < b"}
+	p.Held = 1
+	body, err := json.Marshal(p)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	body = bytes.Replace(body, []byte(`,"held":`), []byte(`,"repeatedWarnings":["a \u003c b"],"held":`), 1)
+	want := fmt.Sprintf("sha256:%x", sha256.Sum256(body))
+	text := fmt.Appendf(nil, `{"format":%q,"checksum":%q,"plan":%s}`, apply.Format, want, body)
+
+	var indented bytes.Buffer
+	if err := json.Indent(&indented, text, "", "  "); err != nil {
+		t.Fatal(err)
+	}
+
+	for name, text := range map[string][]byte{"as written": text, "indented": indented.Bytes()} {
+		decoded, checksum, err := apply.Decode(text)
+		if err != nil || checksum != want || len(decoded.Warnings) != 2 {
+			t.Errorf("%s: %v, checksum %s, want %s", name, err, checksum, want)
+		}
+	}
 }
 
 // TestBadPlanFiles: whatever is wrong with a plan's file is told, and never

@@ -146,9 +146,6 @@ type Plan struct {
 	Images []Image `json:"images,omitempty"`
 	// Warnings holds messages for the plan's reviewer. They do not prevent an apply.
 	Warnings []string `json:"warnings,omitempty"`
-	// RepeatedWarnings lists the Warnings that last until the documents or the cluster change,
-	// and that the last apply has shown. [Plan.Print] only counts them.
-	RepeatedWarnings []string `json:"repeatedWarnings,omitempty"`
 	// Held is the number of objects in the release before the plan is applied.
 	Held int `json:"held,omitempty"`
 	// ProtectsData reports whether deleting data or leaving it behind needs consent. It is false

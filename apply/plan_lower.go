@@ -72,8 +72,7 @@ func (p *planner) lowerDocuments(ctx context.Context) error {
 			}
 			return request.Get(ctx, p.client, k)
 		},
-		Facts:  p.facts,
-		Remind: p.warnOnce,
+		Facts: p.facts,
 	})
 	if err := cmp.Or(p.facts.Err(), err); err != nil {
 		return err
@@ -83,7 +82,7 @@ func (p *planner) lowerDocuments(ctx context.Context) error {
 		return err
 	}
 	p.warnOfOldLogins(oldLogins)
-	p.warnOfStanding(warnings...)
+	p.warnings = append(p.warnings, warnings...)
 	if p.bundle, err = p.kinds.place(ctx, p.bundle.WithDocuments(documents), p.options.Namespace, Kube); err != nil {
 		return err
 	}

@@ -70,13 +70,10 @@ func (p *planner) checkNeeds() error {
 
 	var refusals diag.List
 	for _, f := range need.Check(in, false) {
-		switch {
-		case p.refuses(f):
+		if p.refuses(f) {
 			refusals = append(refusals, p.describeUnmetNeed(f))
-		case f.IsUrgent || f.Severity == need.Protective || (f.Severity == need.Required && !f.IsUnknown):
+		} else {
 			p.warnOnce(f.String())
-		default:
-			p.warnOfStanding(f.String())
 		}
 
 		if f.Need == need.PodSecurity {

@@ -7,23 +7,12 @@ import (
 	"github.com/writ-dev/writ/apply/internal/warning"
 )
 
-// warnOfStanding adds warnings that every plan would repeat until the documents or the cluster change.
-func (p *planner) warnOfStanding(texts ...string) {
-	p.warnings = append(p.warnings, texts...)
-	p.standing = append(p.standing, texts...)
-}
-
-// recordNotes marks the standing warnings that the last apply has shown, and records them and
-// the stated facts for the next plan.
+// recordNotes records the stated facts, the protections and the origin for the next plan. A plan that
+// restores documents keeps the notes of the last apply.
 func (p *planner) recordNotes(plan *Plan) (err error) {
-	if !p.options.AllWarnings {
-		plan.RepeatedWarnings = record.ListRepeated(p.release.Object, p.standing)
-	}
-
-	// Restored documents are not compiled again, so they lack some of the warnings.
 	restores := p.options.Rollback > 0 || p.options.repairs > 0
 	if plan.Record != nil && !restores {
-		plan.Record.Object, err = record.AddNotes(plan.Record.Object, p.facts.Stated, p.findUnprotected(), p.findOrigin(), p.standing)
+		plan.Record.Object, err = record.AddNotes(plan.Record.Object, p.facts.Stated, p.findUnprotected(), p.findOrigin())
 	}
 	return err
 }

@@ -67,20 +67,12 @@ func (p *Plan) Print(w io.Writer, colour bool) error {
 	for _, line := range p.describeImages() {
 		out.line("", "image: %s", line)
 	}
-	p.printWarnings(out)
-	_, err := io.WriteString(w, out.text.String())
-	return err
-}
-
-func (p *Plan) printWarnings(out *printer) {
-	isRepeated := func(text string) bool { return slices.Contains(p.RepeatedWarnings, text) }
-	for _, warning := range groupWarnings(slices.DeleteFunc(slices.Clone(p.Warnings), isRepeated)) {
+	for _, warning := range groupWarnings(p.Warnings) {
 		out.line(yellow, "warning: %s", warning)
 	}
 
-	if n := len(groupWarnings(p.RepeatedWarnings)); n > 0 {
-		out.line("", "earlier warnings that still apply: %d; 'writ plan --all-warnings' prints them", n)
-	}
+	_, err := io.WriteString(w, out.text.String())
+	return err
 }
 
 // PrintObjects writes the objects that are created, changed or kept, as [Plan.Print] does.

@@ -52,7 +52,6 @@ const markOutcome = "outcome"
 // The notes of a release's last apply, which are written from its annotations.
 const (
 	markFacts       = "facts"
-	markWarnings    = "warnings"
 	markOrigin      = "origin"
 	markUnprotected = "unprotected"
 )
@@ -63,7 +62,6 @@ var markAnnotations = map[string]string{
 	markApplier:     record.AnnotationApplier,
 	markOutcome:     api.AnnotationOutcome,
 	markFacts:       record.AnnotationFacts,
-	markWarnings:    record.AnnotationWarnings,
 	markOrigin:      record.AnnotationOrigin,
 	markUnprotected: record.AnnotationUnprotected,
 }
@@ -115,7 +113,7 @@ func configMap(record object.Object, marks map[string]string, version string) (o
 	}
 	// What people look for is legible; what counts is in spec.
 	data := map[string]any{"format": format}
-	for _, mark := range []string{markFacts, markWarnings, markOrigin, markUnprotected} {
+	for _, mark := range []string{markFacts, markOrigin, markUnprotected} {
 		if note := record.Meta().Annotations[markAnnotations[mark]]; note != "" {
 			data[mark] = note
 		}

@@ -110,14 +110,14 @@ func (c *compiler) resolveEdge(o object.Object, d *api.Dependency) {
 	}
 	for _, service := range access.ListForeignServices(c.state, d) {
 		if offer := access.FindOffer(c.state, service.Namespace, service.Name); offer != nil && offer.Spec.Approval == api.ApprovalManual && !slices.Contains(listApproved(offer), access.NameConsumer(d)) {
-			c.remind("%s stays closed until Offer %s/%s lists %s in the annotation %s; then apply again", k, offer.Namespace, offer.Name, access.NameConsumer(d), annotationApproved)
+			c.warn("%s stays closed until Offer %s/%s lists %s in the annotation %s; then apply again", k, offer.Namespace, offer.Name, access.NameConsumer(d), annotationApproved)
 			c.closed = append(c.closed, d)
 			return
 		}
 	}
 	e := edge{d, access.FindDestination(c.state, d)}
 	if d.TargetService() != nil && e.Service == nil {
-		c.remind("%s stays closed, because %s does not exist; apply again when it does", k, e.Key)
+		c.warn("%s stays closed, because %s does not exist; apply again when it does", k, e.Key)
 		c.closed = append(c.closed, d)
 		return
 	}
@@ -169,7 +169,7 @@ func (c *compiler) loadService(user, k object.Key) bool {
 func (c *compiler) loadOffer(user object.Key, service object.Object) {
 	annotations := service.Meta().Annotations
 	if text := annotations[annotationOffer]; text == noOffer {
-		c.remind("%s is in another release, which admits other releases only through an Offer, and it has none; unless its kubernetes.callers names the consumer, the connection fails", service.Key())
+		c.warn("%s is in another release, which admits other releases only through an Offer, and it has none; unless its kubernetes.callers names the consumer, the connection fails", service.Key())
 	} else if text != "" {
 		offer := &api.Offer{ObjectMeta: metav1.ObjectMeta{Namespace: service.Namespace(), Name: service.Name(), Annotations: annotations}}
 		err := json.Unmarshal([]byte(text), &offer.Spec)

@@ -56,8 +56,6 @@ type Options struct {
 	GetLive func(object.Key) (object.Object, error)
 	// Facts is nil without a cluster. The caller must check its Err.
 	Facts *facts.Set
-	// Remind, if set, gets the warnings about Dependencies that stay closed for now.
-	Remind func(warning string)
 }
 
 // IsDeclaration reports whether a document is of a kind that Kubernetes never has.
@@ -143,15 +141,6 @@ func (c *compiler) warn(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(c.warnings, text) {
 		c.warnings = append(c.warnings, text)
 	}
-}
-
-// remind warns of a problem that the user waits to see solved.
-func (c *compiler) remind(format string, args ...any) {
-	if c.Remind == nil {
-		c.warn(format, args...)
-		return
-	}
-	c.Remind(fmt.Sprintf(format, args...))
 }
 
 // report records problems of the document k.

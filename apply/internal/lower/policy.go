@@ -74,9 +74,6 @@ func (c *compiler) buildPolicies() {
 	}
 	c.allowHostPorts()
 	c.allowCallersToWorkloads()
-	c.warn("Kubernetes enforces these policies only if its network plugin supports them, and any other NetworkPolicy can only widen access. " +
-		"Unlike Writ's cluster, Kubernetes lets anyone who can create pods use another workload's labels and credentials, " +
-		"resolves undeclared names, keeps open connections when access ends, and supports neither 'start: ready' nor identity tokens")
 }
 
 // isServed reports whether a Service, which may be nil, is in the release and leads to its pods.
@@ -186,7 +183,7 @@ func (c *compiler) allowEdge(e edge, resolvers []egressRule) {
 
 	ports := c.listPodPorts(e.Service, e.Ports)
 	if len(ports) == 0 {
-		c.remind("%s stays closed, because %s leads to none of its ports", p.cause, e.Key)
+		c.warn("%s stays closed, because %s leads to none of its ports", p.cause, e.Key)
 		return
 	}
 	if e.Key == apiService && c.Settings.Hosts == render.HostsCilium {

@@ -76,10 +76,8 @@ type Object struct {
 // Finding is a need that is unmet or unknown.
 type Finding struct {
 	// Need names its row of the table.
-	Need     string
-	Severity Severity
-	// IsUrgent says that the release cannot become ready until the user acts, so every plan prints it.
-	IsUrgent  bool
+	Need      string
+	Severity  Severity
 	IsUnknown bool
 	// Key is zero if the problem names its own subject. Path may be empty.
 	Key          object.Key

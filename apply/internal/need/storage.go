@@ -55,7 +55,7 @@ func checkTemplate(in Input, set *appsv1.StatefulSet, template corev1.Persistent
 
 		if findings := checkClaim(in, claim); len(findings) > 0 && !findings[0].IsUnknown {
 			fix := fmt.Sprintf("that claim is unbound, so run 'kubectl -n %s delete pvc/%s pod/%s-%d' once the StatefulSet has the new class", set.Namespace, name, set.Name, ordinal)
-			return []Finding{{IsUrgent: true, Problem: "claim " + name + " keeps its earlier class, so " + findings[0].Problem, Fix: fix}}
+			return []Finding{{Problem: "claim " + name + " keeps its earlier class, so " + findings[0].Problem, Fix: fix}}
 		}
 	}
 	return nil

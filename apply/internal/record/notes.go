@@ -1,12 +1,9 @@
 package record
 
 import (
-	"crypto/sha256"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/cluster/api"
@@ -23,12 +20,7 @@ const (
 	AnnotationUnprotected = "writ-unprotected"
 	// AnnotationOrigin has the repository that the release belongs to, as JSON.
 	AnnotationOrigin = "writ-origin"
-	// AnnotationWarnings has a digest of each standing warning of the last apply.
-	AnnotationWarnings = "writ-warnings"
 )
-
-// maxWarnings bounds AnnotationWarnings. Further warnings are printed every time.
-const maxWarnings = 1000
 
 // ReadFacts returns the facts that are stated in a Release, which may be zero.
 func ReadFacts(release object.Object) (stated render.Facts) {
@@ -54,26 +46,11 @@ func ReadOrigin(release object.Object) (origin git.Origin) {
 	return origin
 }
 
-// ListRepeated returns the warnings that a Release, which may be zero, has recorded.
-func ListRepeated(release object.Object, warnings []string) []string {
-	if release.IsZero() {
-		return nil
-	}
-
-	recorded := api.SplitList(release.Meta().Annotations[AnnotationWarnings])
-	return slices.DeleteFunc(slices.Clone(warnings), func(text string) bool { return !slices.Contains(recorded, digestWarning(text)) })
-}
-
-// AddNotes returns a Release with the stated facts, the protections, the origin and the standing warnings of an apply.
-func AddNotes(release object.Object, stated render.Facts, off render.Unprotected, origin git.Origin, warnings []string) (object.Object, error) {
+// AddNotes returns a Release with the stated facts, the protections and the origin of an apply.
+func AddNotes(release object.Object, stated render.Facts, off render.Unprotected, origin git.Origin) (object.Object, error) {
 	decoded, err := api.Decode[api.Release](release)
 	if err != nil {
 		return release, err
-	}
-
-	var digests []string
-	for _, text := range warnings[:min(len(warnings), maxWarnings)] {
-		digests = append(digests, digestWarning(text))
 	}
 
 	typed := *decoded
@@ -82,9 +59,8 @@ func AddNotes(release object.Object, stated render.Facts, off render.Unprotected
 	typed.Annotations[AnnotationFacts] = formatNote(stated)
 	typed.Annotations[AnnotationUnprotected] = formatNote(off)
 	typed.Annotations[AnnotationOrigin] = formatNote(origin)
-	typed.Annotations[AnnotationWarnings] = strings.Join(digests, ",")
 	maps.DeleteFunc(typed.Annotations, func(name, value string) bool {
-		return value == "" && slices.Contains([]string{AnnotationFacts, AnnotationUnprotected, AnnotationOrigin, AnnotationWarnings}, name)
+		return value == "" && slices.Contains([]string{AnnotationFacts, AnnotationUnprotected, AnnotationOrigin}, name)
 	})
 	return api.Encode(api.ReleaseKind, &typed)
 }
@@ -101,5 +77,3 @@ func formatNote[T render.Facts | render.Unprotected | git.Origin](note T) string
 	}
 	return string(text)
 }
-
-func digestWarning(text string) string { return fmt.Sprintf("%.6x", sha256.Sum256([]byte(text))) }

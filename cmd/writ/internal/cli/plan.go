@@ -121,7 +121,6 @@ func registerPlanFlags(cmd *cobra.Command, o *apply.Options) {
 	f.BoolVar(&o.SkipCanaries, "skip-canaries", false, "replace pods without running their canaries")
 	f.IntVar(&o.KeepRevisions, "keep-revisions", 10, "number of revisions to keep in the history")
 	f.BoolVar(&o.Orphan, "orphan", false, "orphan objects removed from the configuration instead of pruning them")
-	f.BoolVar(&o.AllWarnings, "all-warnings", false, "also print the warnings that the last apply has shown")
 	f.BoolVar(&o.Defaulted, "drift", false, "also show defaulted fields of live objects")
 }
 
