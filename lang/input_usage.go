@@ -42,7 +42,8 @@ type MissedInput struct {
 // The warning must not quote the input's value, which may be secret, unless it is a boolean.
 func DescribeMistypedInput(name string, pos diag.Position, consequence, hint string) MissedInput {
 	message := "the input " + strconv.Quote(name) + " is a string, " + consequence
-	return MissedInput{Input: name, Warning: diag.Diagnostic{Code: CodeMissedInput, Pos: pos, Message: message, Hint: hint}}
+	warning := diag.Diagnostic{Code: CodeMissedInput, Cause: diag.NoEffect, Pos: pos, Message: message, Hint: hint}
+	return MissedInput{Input: name, Warning: warning}
 }
 
 // Annotate makes the error about an undeclared input point at the attribute.

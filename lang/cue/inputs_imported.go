@@ -41,7 +41,7 @@ func (l *loader) findImportedCondition(f *ast.File) (missed []lang.MissedInput) 
 		}
 
 		warning := diag.Diagnostic{
-			Code: lang.CodeMissedInput, Pos: given.known[name],
+			Code: lang.CodeMissedInput, Cause: diag.NoEffect, Pos: given.known[name],
 			Message: fmt.Sprintf("the input %q does not reach @if in the imported package %s", name, packageName(f)),
 			Hint:    "inputs apply only to the entry package: move the condition there",
 		}
@@ -74,7 +74,7 @@ func (l *loader) findImportedTags(f *ast.File) (missed []lang.MissedInput) {
 
 func (l *loader) describeImportedTag(f *ast.File, field *ast.Field, input string) lang.MissedInput {
 	warning := diag.Diagnostic{
-		Code: lang.CodeMissedInput, Pos: position(field.Attrs[0].Pos()),
+		Code: lang.CodeMissedInput, Cause: diag.NoEffect, Pos: position(field.Attrs[0].Pos()),
 		Message: fmt.Sprintf("the input %q does not reach @tag in the imported package %s", input, packageName(f)),
 		Hint:    "inputs apply only to the entry package: declare the tag there, and pass its value to " + packageName(f),
 	}
@@ -84,6 +84,7 @@ func (l *loader) describeImportedTag(f *ast.File, field *ast.Field, input string
 	if search.use.IsValid() && foreign(f.Filename) {
 		warning.Notes = []diag.Note{{Pos: warning.Pos, Text: "the tag"}}
 		warning.Pos = position(search.use)
+		warning.Cause = "" // another module's input may have the same name by chance
 	}
 	return lang.MissedInput{Input: input, IsUnused: !search.use.IsValid(), Warning: warning}
 }

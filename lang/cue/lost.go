@@ -268,6 +268,7 @@ func placeCopies(v lang.Value, name string, pos diag.Position) {
 func (f *lostFinder) describeUnknown(o option, steps []vertex) diag.Diagnostic {
 	d := diag.Diagnostic{
 		Code:    lang.CodeDropped,
+		Cause:   diag.NoEffect,
 		Pos:     o.findUserPosition(),
 		Message: fmt.Sprintf("%s is not an option of the library, and reaches no document", formatOption(steps)),
 		Hint:    "remove the field, or hide it with a leading underscore",

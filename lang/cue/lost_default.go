@@ -27,6 +27,7 @@ func (f *lostFinder) checkDefault(o option, steps []vertex) diag.List {
 
 	return diag.List{{
 		Code:    lang.CodeDropped,
+		Cause:   diag.NoEffect,
 		Pos:     pos,
 		Message: fmt.Sprintf("%s: %s, so it has no effect", formatOption(steps), describeRejectedDefault(rejected)),
 		Hint:    rejectedDefaultHint,

@@ -127,6 +127,7 @@ func listUnreadHiddenFields(files []*ast.File) []*ast.Ident {
 func describeLostHiddenField(label, other *ast.Ident) diag.Diagnostic {
 	return diag.Diagnostic{
 		Code:    lang.CodeDropped,
+		Cause:   diag.NoEffect,
 		Pos:     position(label.Pos()),
 		Message: fmt.Sprintf("%s has no effect: each package has its own hidden fields, so the imported package does not see this value", label.Name),
 		Notes:   []diag.Note{{Pos: position(other.Pos()), Text: "the imported package's " + label.Name}},

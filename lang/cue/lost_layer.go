@@ -30,6 +30,7 @@ func (all *layers) checkLayeredDefault(o option, steps []vertex) diag.List {
 
 			return diag.List{{
 				Code:    lang.CodeDropped,
+				Cause:   diag.NoEffect,
 				Pos:     rejected.pos,
 				Message: fmt.Sprintf("%s: an imported package rejects the default %s, so it has no effect", formatOption(steps), abbreviateValue(rejected.value)),
 				Notes:   []diag.Note{{Pos: pos, Text: "required here"}},

@@ -27,6 +27,7 @@ func checkResolved(o option, steps []vertex) diag.List {
 	if failure := o.findError(); failure != nil {
 		if _, name, ok := strings.Cut(failure.Error(), undefinedField); ok {
 			d.Notes = []diag.Note{{Pos: position(failure.Position()), Text: undefinedField + name}}
+			d.Cause = diag.NoEffect
 		}
 	}
 	return diag.List{d}

@@ -22,6 +22,9 @@ const (
 	DeploysNothing Cause = "DeploysNothing"
 	// NotChecked means that a warning names a file that Writ cannot judge, and no mistake.
 	NotChecked Cause = "NotChecked"
+	// NoEffect means that a warning is no guess: what it names cannot have the effect that it
+	// was written for. In a project's own sources, such a warning becomes an error.
+	NoEffect Cause = "NoEffect"
 	// InvalidExpression means that a CUE expression has no result, as opposed to a value
 	// that violates a constraint.
 	InvalidExpression Cause = "InvalidExpression"

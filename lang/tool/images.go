@@ -68,7 +68,10 @@ func (b *builder) warnOfUnusedImages(output []lang.Value) {
 		if isUsed {
 			seen = append(seen, e.newName)
 		} else if !e.isOptional {
-			b.reader.Warn(diag.Diagnostic{Code: lang.CodeDropped, Pos: e.pos, Message: "the image is not changed: no image is named " + e.name, Hint: hint})
+			b.reader.Warn(diag.Diagnostic{
+				Code: lang.CodeDropped, Cause: diag.NoEffect, Pos: e.pos,
+				Message: "the image is not changed: no image is named " + e.name, Hint: hint,
+			})
 		}
 	}
 }

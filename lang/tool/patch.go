@@ -57,8 +57,9 @@ func (b *builder) warnOfUnusedPatches(output []lang.Value) {
 		selects := func(v lang.Value) bool { return b.maySelect(t, v) }
 		if !slices.ContainsFunc(output, selects) && !slices.ContainsFunc(b.resources, selects) && !slices.ContainsFunc(b.generated, selects) {
 			b.reader.Warn(diag.Diagnostic{
-				Code: lang.CodeDropped, Pos: t.Pos, Message: "the patch is not applied: no resource matches " + t.String(),
-				Hint: "correct the target, or remove the patch",
+				Code: lang.CodeDropped, Cause: diag.NoEffect, Pos: t.Pos,
+				Message: "the patch is not applied: no resource matches " + t.String(),
+				Hint:    "correct the target, or remove the patch",
 			})
 		}
 	}

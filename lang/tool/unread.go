@@ -241,12 +241,14 @@ func (f *chartFiles) warnOfUnreadValues(ctx context.Context, runs Renderings) er
 		})
 	}
 	for _, v := range unread {
-		f.warnOfUnreadValue(v)
+		d := f.describeUnreadValue(v)
+		d.Cause = diag.NoEffect
+		f.reader.Warn(d)
 	}
 	return ctx.Err()
 }
 
-func (f *chartFiles) warnOfUnreadValue(v unreadValue) {
+func (f *chartFiles) describeUnreadValue(v unreadValue) diag.Diagnostic {
 	d := diag.Diagnostic{Code: lang.CodeUnused, Pos: cmp.Or(v.pos, f.locateChart()), Message: "the chart never reads this value", Hint: "compare it with the chart's values.yaml, or remove it"}
 	for _, name := range v.path {
 		d.Path = lang.JoinField(d.Path, name)
@@ -254,7 +256,7 @@ func (f *chartFiles) warnOfUnreadValue(v unreadValue) {
 	if v.near != "" {
 		d.Hint = `did you mean "` + v.near + `"?`
 	}
-	f.reader.Warn(d)
+	return d
 }
 
 // warnOfMiscasedDefaults reports the top-level keys of a local chart's values.yaml that its
@@ -275,7 +277,7 @@ func (f *chartFiles) warnOfMiscasedDefaults() {
 			}
 			for _, name := range read {
 				if _, isSet := defaults.Field(name); !isSet && strings.EqualFold(name, field.Name) {
-					f.warnOfUnreadValue(unreadValue{[]string{field.Name}, field.Pos, name})
+					f.reader.Warn(f.describeUnreadValue(unreadValue{[]string{field.Name}, field.Pos, name}))
 				}
 			}
 		}

@@ -16,7 +16,8 @@ import (
 var environmentInputs = []string{"env", "environment", "stage"}
 
 // checkComparison warns if c compares the environment with a name that it never has.
-func (l *loader) checkComparison(t render.Target, c lang.InputComparison) diag.List {
+// all has every comparison of the program.
+func (l *loader) checkComparison(t render.Target, c lang.InputComparison, all []lang.InputComparison) diag.List {
 	names := l.listEnvironmentValues(c)
 	if len(names) == 0 || slices.Contains(names, c.Text) || slices.Contains(t.Settings.Code, c.Input) {
 		return nil
@@ -25,19 +26,28 @@ func (l *loader) checkComparison(t render.Target, c lang.InputComparison) diag.L
 		return nil
 	}
 
-	// A file outside the project may also serve projects with other environments.
-	isShared := l.subdir != "." && !strings.HasPrefix(c.Pos.File, l.subdir+"/")
-	hint := "add the environment to " + render.ProjectFile + ", or remove the comparison"
-	if nearest := findNearestName(c.Text, names); nearest != "" {
-		hint = api.DidYouMean(nearest)
-	} else if isShared {
-		return nil
+	d := diag.Diagnostic{
+		Code: lang.CodeUnknownEnvironment, Pos: c.Pos,
+		Message: fmt.Sprintf("no environment sets the input %q to %q; its values are %s", c.Input, c.Text, strings.Join(names, ", ")),
+		Hint:    "add the environment to " + render.ProjectFile + ", or remove the comparison",
 	}
 
-	return diag.List{{
-		Code: lang.CodeUnknownEnvironment, Pos: c.Pos, Hint: hint,
-		Message: fmt.Sprintf("no environment sets the input %q to %q; its values are %s", c.Input, c.Text, strings.Join(names, ", ")),
-	}}
+	nearest := findNearestName(c.Text, names)
+	if nearest == "" && !l.contains(c.Pos.File) {
+		return nil // the file may also serve projects with other environments
+	}
+	if nearest == "" {
+		return diag.List{d} // the command line, a Source or a test may pass this name
+	}
+
+	d.Hint = api.DidYouMean(nearest)
+	acceptsBoth := slices.ContainsFunc(all, func(other lang.InputComparison) bool {
+		return other.Text == nearest && other.Pos.File == c.Pos.File && other.Pos.Line == c.Pos.Line
+	})
+	if !acceptsBoth {
+		d.Cause = diag.NoEffect
+	}
+	return diag.List{d}
 }
 
 // listEnvironmentValues returns the values that the environments give the compared input.

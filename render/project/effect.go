@@ -25,10 +25,25 @@ func identifyTarget(t render.Target) programKey {
 // findIneffective warns of the source files and inputs that reach no document and no test.
 // It judges the project as writ.yaml describes it, so DIR and DIR/... have the same findings.
 func (l *loader) findIneffective(ctx context.Context, r *Result) diag.List {
+	project, warnings := l.findUnusedInputs(r)
+	if project == nil || len(l.Units) > 0 {
+		return warnings
+	}
+
+	warnings = append(warnings, dropExplained(project.FindSources(), r.Programs)...)
+	r.isFullyListed = project.Extent == unread.Listed && !project.IsPartial
+	if r.isFullyListed && l.discovery != nil {
+		warnings = append(warnings, l.findUnlistedManifests(ctx, r, project)...)
+	}
+	return warnings
+}
+
+// findUnusedInputs also returns the project that it has judged, or nil if it cannot judge one.
+func (l *loader) findUnusedInputs(r *Result) (*unread.Project, diag.List) {
 	namesProgram := (l.Entry != "" && l.Entry != "...") || len(l.files) > 0 || l.Targets != nil
 	hasDocuments := slices.ContainsFunc(r.Programs, func(p why.Rendering) bool { return len(p.Bundle.Documents) > 0 })
 	if namesProgram || !hasDocuments { // a module without documents is a library
-		return nil
+		return nil, nil
 	}
 
 	bundles := map[programKey][]*render.Bundle{}
@@ -41,7 +56,7 @@ func (l *loader) findIneffective(ctx context.Context, r *Result) diag.List {
 
 	project := l.describeProject(r)
 	if project == nil {
-		return nil
+		return nil, nil
 	}
 
 	isOwn := map[programKey]bool{}
@@ -53,19 +68,9 @@ func (l *loader) findIneffective(ctx context.Context, r *Result) diag.List {
 		return project.Extent == unread.Listed && !isOwn[identifyTarget(p.Target)] && !isFollowed(p)
 	}))
 
-	warnings := project.FindInputs(func(t render.Target, name string) unread.InputUse {
+	return project, project.FindInputs(func(t render.Target, name string) unread.InputUse {
 		return classifyInput(bundles[identifyTarget(t)], name)
 	})
-	if len(l.Units) > 0 {
-		return warnings
-	}
-
-	warnings = append(warnings, dropExplained(project.FindSources(), r.Programs)...)
-	r.isFullyListed = project.Extent == unread.Listed && !project.IsPartial
-	if r.isFullyListed && l.discovery != nil {
-		warnings = append(warnings, l.findUnlistedManifests(ctx, r, project)...)
-	}
-	return warnings
 }
 
 // dropExplained removes the warnings about files whose @if attribute has a warning already.

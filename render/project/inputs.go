@@ -37,7 +37,7 @@ func (l *loader) findInputMistakes(t render.Target, b *render.Bundle) (warnings 
 	}
 
 	for _, c := range b.InputUsage.Comparisons {
-		warnings = append(warnings, l.checkComparison(t, c)...)
+		warnings = append(warnings, l.checkComparison(t, c, b.InputUsage.Comparisons)...)
 	}
 	return diag.Deduplicate(warnings)
 }

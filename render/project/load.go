@@ -249,6 +249,12 @@ func (l *loader) loadTargets(ctx context.Context, mode Mode) (*Result, error) {
 		}
 	}
 	r.Programs = append(r.Programs, r.followed.programs...)
+	if l.RefuseMistakes && !l.isReporting {
+		if err := l.handleError("", l.Locate(l.findMistakes(r).Err())); err != nil {
+			return nil, err
+		}
+	}
+
 	for _, units := range groupByEnvironment(all) {
 		if mode < SkipMerge {
 			if err := l.mergeEnvironment(r, units[0].Environment); err != nil {

@@ -84,6 +84,9 @@ type Config struct {
 	// WarnUnread passes the files and inputs that have no effect to [Runtime.Warn]. For DIR/...
 	// that is the default.
 	WarnUnread bool
+	// RefuseMistakes is for a result that will be deployed. It makes [Project.Load] fail on
+	// the inputs and values without effect that [Project.Report] lists as errors.
+	RefuseMistakes bool
 	// Prove verifies that the output is reproducible, by rendering again in a different
 	// process environment and comparing the results. It requires [Runtime.Workers].
 	Prove bool

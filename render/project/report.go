@@ -141,6 +141,7 @@ func (x *reporter) checkResult(ctx context.Context, r *Result) (*check.Report, e
 		return nil, err
 	}
 	x.addFileWarnings(ctx, r, salvages, report)
+	x.promoteMistakes(r, report)
 	r.nameOwners(report)
 	report.Relocate(locate.From(x.Root))
 	report.Add(x.failures)

@@ -97,6 +97,7 @@ func (p *patch) findIdleDeletions() (warnings diag.List) {
 		if !hasRemoved {
 			warnings = append(warnings, diag.Diagnostic{
 				Code:    lang.CodeDropped,
+				Cause:   diag.NoEffect,
 				Pos:     pos,
 				Message: "the patch deletes a field or list item that does not exist",
 				Hint:    "correct its name, or remove it from the patch",

@@ -100,6 +100,12 @@ func (w *writtenInput) record(use InputUse, overriding []render.InputSource) {
 	}
 }
 
+// isFallback reports whether an input is the project's default, which the next environment may use.
+func (w *writtenInput) isFallback() bool {
+	isOfEnvironment := func(s render.InputSource) bool { return strings.HasPrefix(s.Where, "environment ") }
+	return w.Where == "project" && slices.ContainsFunc(w.hiddenBy, isOfEnvironment)
+}
+
 // isTested reports whether a test may read an input. A test gets the inputs of the project,
 // and the inputs of an environment if it names that environment.
 func (p *Project) isTested(input *writtenInput) bool {
@@ -129,6 +135,10 @@ func (p *Project) describeInput(input *writtenInput) diag.Diagnostic {
 		return pos
 	}
 	d := diag.Diagnostic{Code: InputCode, Pos: locate(input.Pos)}
+	if !input.isFallback() {
+		d.Cause = diag.NoEffect
+	}
+
 	hasNoEffect := "the input " + input.name + " has no effect: "
 
 	switch {

@@ -113,6 +113,7 @@ func (s sourceRenderer) loadProject(ctx context.Context, r gitsync.Request) (*pr
 	c.Inputs, c.Workers, c.MaxLimits = r.Inputs, true, s.restrictions.resolveLimits()
 	c.OpenCache = func() (*cache.Cache, error) { return s.restrictions.openCache(r.Tree) }
 	c.RequirePins = true
+	c.RefuseMistakes = true
 	c.Check.Target, c.FallbackNamespace = s.cluster.Target, r.FallbackNamespace
 	p, err := project.Open(c)
 	if err != nil {

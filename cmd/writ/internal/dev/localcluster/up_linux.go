@@ -222,6 +222,7 @@ func loadEnvironment(ctx context.Context, ui *terminal.Printer, p *project.Proje
 		return e, err
 	}
 	p.Derive = selection.Narrow
+	p.RefuseMistakes = true
 
 	// The node is this machine, whatever platform the environment has.
 	p.Images, err = host.BuildLocalImages(ctx, ui, p, o.builds)
