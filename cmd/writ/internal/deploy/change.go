@@ -71,7 +71,6 @@ func (f Connector) Prepare(ctx context.Context, p *project.Project, saved *apply
 
 	e := &project.Environment{}
 	if p != nil {
-		p.RefuseMistakes = saved == nil
 		e, c.Cluster, err = f.loadProject(ctx, p, saved)
 	} else {
 		c.Cluster, err = f.ConnectToRelease(ctx, new(saved.Namespace), saved.Release)

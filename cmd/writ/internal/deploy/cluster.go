@@ -135,6 +135,7 @@ func (f Connector) loadProject(ctx context.Context, p *project.Project, saved *a
 		setFallbackNamespace(p, likely.Namespace)
 	}
 
+	p.RefuseMistakes = saved == nil && !f.skipsBuilds // a saved plan has been reviewed as it is
 	p.WarnUnread = true
 	r, err := p.Load(ctx)
 	p.WarnUnread = false // once is enough
