@@ -250,7 +250,8 @@ func (l *loader) loadTargets(ctx context.Context, mode Mode) (*Result, error) {
 	}
 	r.Programs = append(r.Programs, r.followed.programs...)
 	if l.RefuseMistakes && !l.isReporting {
-		if err := l.handleError("", l.Locate(l.findMistakes(r).Err())); err != nil {
+		mistakes := append(l.findMistakes(r), r.findFilteredFiles()...)
+		if err := l.handleError("", l.Locate(mistakes.Err())); err != nil {
 			return nil, err
 		}
 	}

@@ -85,7 +85,8 @@ type Config struct {
 	// that is the default.
 	WarnUnread bool
 	// RefuseMistakes is for a result that will be deployed. It makes [Project.Load] fail on
-	// the inputs and values without effect that [Project.Report] lists as errors.
+	// the inputs and values without effect that [Project.Report] lists as errors, and on files
+	// that Git LFS or git-crypt has not restored.
 	RefuseMistakes bool
 	// Prove verifies that the output is reproducible, by rendering again in a different
 	// process environment and comparing the results. It requires [Runtime.Workers].
