@@ -27,9 +27,6 @@ type shape struct {
 	// keys are the fields that identify an element of a list; none means that
 	// the list is one value.
 	keys []string
-	// retain says that a change of one member clears the members that the new
-	// value does not name: the members exclude one another.
-	retain bool
 }
 
 // leaves are struct types that are one JSON scalar.
@@ -106,7 +103,6 @@ func (s shape) element() shape {
 func fieldShape(f reflect.StructField) shape {
 	s := shape{typ: f.Type, optional: f.Type.Kind() != reflect.Pointer}
 	strategy := strings.Split(f.Tag.Get("patchStrategy"), ",")
-	s.retain = slices.Contains(strategy, "retainKeys")
 	if f.Type.Kind() == reflect.Slice && slices.Contains(strategy, "merge") {
 		if key := f.Tag.Get("patchMergeKey"); key != "" {
 			s.keys = []string{key}
