@@ -13,11 +13,11 @@ import (
 // project and the release, because a plan file could misstate all these.
 func (cm *commit) copyProtectedPlan() *Plan {
 	plan := *cm.plan
-	settings := render.Unprotected{Data: !plan.ProtectsData, Availability: !plan.ProtectsAvailability}
+	settings := render.Unprotected{Data: true, Availability: true}
 	if cm.options.Bundle != nil {
 		settings = cm.options.Bundle.Unprotected
 	}
-	plan.protect(settings, cm.release)
+	plan.protect(settings, cm.release.Object)
 
 	plan.Objects = nil
 	for _, it := range cm.proof {

@@ -474,7 +474,10 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 		Interruptions: convertInterruptions(p.order), Logins: p.logins, NewLogins: p.newLogins,
 		RevokesNow: p.options.RevokeNow, isDeletion: p.options.Forget,
 	}
-	plan.protect(p.findUnprotected(), p.release)
+	plan.protect(p.findUnprotected(), p.release.Object)
+	if p.renamed != nil {
+		plan.protect(p.findUnprotected(), p.renamed.Object)
+	}
 	if p.options.Forget {
 		plan.resumeHint = "run " + plan.formatCommand("delete") + " to resume"
 	}

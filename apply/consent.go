@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/render"
@@ -51,7 +52,7 @@ func RefuseRisks(risks []Risk, command string) error {
 
 	var errs diag.List
 	for _, r := range risks[:min(len(risks), maxRefusedRisks)] {
-		errs = append(errs, diag.Diagnostic{Code: riskCodes[r.Kind], Message: r.Text + "; nothing was applied without consent"})
+		errs = append(errs, diag.Diagnostic{Code: riskCodes[r.Kind], Message: "the plan " + r.Describe() + "; nothing was applied without consent"})
 	}
 
 	hint := "if that is intended, pass "
@@ -76,15 +77,15 @@ func (p *planner) findUnprotected() render.Unprotected {
 }
 
 // protect turns on the protections of a plan, except those that are off in the settings and
-// in the release. So the apply that turns one off is still protected.
-func (p *Plan) protect(settings render.Unprotected, r *record.Release) {
+// in the release, which may be zero. So the apply that turns one off is still protected.
+func (p *Plan) protect(settings render.Unprotected, release object.Object) {
 	recorded := settings
-	if !r.Object.IsZero() {
-		recorded = record.ReadUnprotected(r.Object)
+	if !release.IsZero() {
+		recorded = record.ReadUnprotected(release)
 	}
 
-	p.ProtectsData = !settings.Data || !recorded.Data
-	p.ProtectsAvailability = !settings.Availability || !recorded.Availability
+	p.ProtectsData = p.ProtectsData || !settings.Data || !recorded.Data
+	p.ProtectsAvailability = p.ProtectsAvailability || !settings.Availability || !recorded.Availability
 }
 
 // recordRisks fills the fields that repeat the risks for readers of the plan's JSON.
@@ -104,7 +105,12 @@ func (p *Plan) printRisks(out *printer) {
 	}
 
 	for _, r := range risks {
-		out.line(red, "  ! %s", r.Text)
+		mark := "!"
+		if r.Kind == RiskDataLoss {
+			mark = "! DATA LOSS:"
+		}
+
+		out.line(red, "  %s %s", mark, r.Text)
 		for _, detail := range r.Details {
 			out.line("", "      %s", detail)
 		}

@@ -237,6 +237,7 @@ func TestSavedPlanRevokesNow(t *testing.T) {
 	p := compute(strings.Replace(service("db"), "8080", "9090", 1), deployment("db", "db:2", ""), deployment("web", "web:2", ""))
 	saved := savePlan(t, p, func(*apply.Plan) {})
 	options := apply.RunOptions{Poll: true, NetworkDelay: -1, Timeout: time.Second}
+	options.Accept = acceptAll(p)
 	err := apply.NewRun(w.user, saved, options).ExecuteThrough(t.Context(), apply.PhaseApply)
 	if err != nil && !errors.As(err, new(*apply.WaveError)) {
 		t.Fatal(err)

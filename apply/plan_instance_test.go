@@ -39,7 +39,7 @@ func TestSavedPlanCannotHideLeftData(t *testing.T) {
 
 	moved := bundleWithStore(t, formatNamedInstance("b", "retain"), formatUse("db", "b"))
 	saved := savePlan(t, w.plan(moved), func(p *apply.Plan) { p.LeftData = nil })
-	w.expectDataRefused(t, saved, moved, "the data of the store instance default/a is left behind")
+	w.expectDataRefused(t, saved, moved, "leaves the data of the store instance default/a behind")
 }
 
 func TestInstanceStaysForAnotherRelease(t *testing.T) {

@@ -22,9 +22,9 @@ func TestCapacityIncludesSidecars(t *testing.T) {
 func TestRollouts(t *testing.T) {
 	w := newWorld(t)
 	requests := `,"resources":{"requests":{"cpu":"500m","memory":"64Mi"}}`
-	env := `,"envFrom":[{"configMapRef":{"name":"settings"}}]` + requests
-	w.apply(bundle(t, configMap("settings", "k", "1"), deployment("web", "web:1", requests), deployment("api", "api:1", env), deployment("old", "old:1", "")))
-	more := strings.Replace(deployment("api", "api:1", env), `"replicas":2`, `"replicas":3`, 1)
+	reader := annotateDocument(deployment("api", "api:1", readsSettings+requests), api.AnnotationSkipDefaults, "restart")
+	w.apply(bundle(t, configMap("settings", "k", "1"), deployment("web", "web:1", requests), reader, deployment("old", "old:1", "")))
+	more := strings.Replace(reader, `"replicas":2`, `"replicas":3`, 1)
 	p := w.plan(bundle(t, configMap("settings", "k", "2"), deployment("web", "web:2", requests), more, deployment("new", "new:1", "")))
 	var got []string
 	for _, r := range p.Rollouts {

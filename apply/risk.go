@@ -24,12 +24,20 @@ type Risk struct {
 	Kind RiskKind `json:"kind"`
 	// Source is the object of the plan whose change causes it, if a single object does.
 	Source object.Key `json:"source,omitzero"`
-	// Text says what happens.
+	// Text says what the plan does. For an interruption, it says what is unavailable, and why.
 	Text string `json:"text"`
 	// Details say what is affected, and how to avoid the risk.
 	Details []string `json:"details,omitempty"`
 	// AcceptedBy names the setting or the annotation because of which it needs no consent.
 	AcceptedBy string `json:"acceptedBy,omitempty"`
+}
+
+// Describe returns a phrase that follows a subject such as "the plan".
+func (r Risk) Describe() string {
+	if r.Kind == RiskInterruption {
+		return "interrupts " + r.Text
+	}
+	return r.Text
 }
 
 // RiskKind classifies a [Risk].
@@ -69,7 +77,7 @@ func (p *Plan) ListRisks() (risks []Risk) {
 	for _, d := range p.LeftData {
 		risks = append(risks, Risk{
 			Name: p.nameRisk("leave", cmp.Or(d.Key, d.Source)), Kind: RiskLeftData, Source: d.Source,
-			Text: "the data of " + d.Store + " is left behind: " + d.Why, Details: []string{"to keep using it: " + d.Hint},
+			Text: "leaves the data of " + d.Store + " behind: " + d.Why, Details: []string{"to keep using it: " + d.Hint},
 			AcceptedBy: p.findDataWaiver(),
 		})
 	}
@@ -136,23 +144,22 @@ func (p *Plan) listLosses(o ObjectPlan) (risks []Risk) {
 		acceptedBy = byPruneAnnotation
 	}
 
-	add := func(k object.Key, what, loss string) {
-		text := fmt.Sprintf("DATA LOSS: %s %s: %s", k, what, loss)
+	add := func(k object.Key, text string) {
 		risks = append(risks, Risk{Name: p.nameRisk("delete", k), Kind: RiskDataLoss, Source: o.Key, Text: text, AcceptedBy: acceptedBy})
 	}
 
 	switch loss := describeLoss(live, o.Object); {
 	case isReplaced && marker != "":
-		add(o.Key, "is deleted and recreated", strings.TrimSuffix("it is marked "+marker+", and "+loss, ", and "))
+		add(o.Key, strings.TrimSuffix(fmt.Sprintf("deletes and recreates %s: it is marked %s, and %s", o.Key, marker, loss), ", and "))
 	case isReplaced && loss != "":
-		add(o.Key, "is deleted and recreated", loss)
+		add(o.Key, fmt.Sprintf("deletes and recreates %s: %s", o.Key, loss))
 	case o.Action == Delete && loss != "":
-		add(o.Key, "is deleted", loss)
+		add(o.Key, fmt.Sprintf("deletes %s: %s", o.Key, loss))
 	}
 
 	for _, k := range slices.Concat(o.Cascade, p.listReleasedClaims(o.Key)) {
 		if holdsVolume(k) {
-			add(k, "goes with the change of "+o.Key.String(), protect.DescribeDataLoss(k))
+			add(k, fmt.Sprintf("deletes the data of %s with the change of %s", k, o.Key))
 		}
 	}
 	return risks

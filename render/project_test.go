@@ -19,7 +19,7 @@ func TestParseProject(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := &Project{
-		Name: "guestbook", Entry: "config", Namespace: "shop",
+		Name: "guestbook", DescribesRelease: true, Entry: "config", Namespace: "shop",
 		Inputs: map[string]string{"replicas": "2", "beta": "no"},
 		InputPos: map[string]diag.Position{
 			"replicas": {File: "writ.yaml", Line: 6, Column: 13},
@@ -149,6 +149,9 @@ schemas: [crds]
 		{Unit: "apps/api", Of: "apps", Environment: "prod", Entry: "apps/api", Namespace: "shop", Inputs: map[string]string{"c": "9"}, Offers: map[string]string{"a": "9", "b": "1", "c": "1"}},
 		{Unit: "apps/web", Of: "apps", Environment: "prod", Entry: "apps/web.jsonnet", Namespace: "shop", Inputs: map[string]string{"c": "9"}, Offers: map[string]string{"a": "9", "b": "1", "c": "1"}},
 		{Unit: "base", Of: "base", Environment: "prod", Entry: "base", Namespace: "sys", Inputs: map[string]string{}, Offers: map[string]string{"a": "9", "b": "1", "c": "9"}},
+	}
+	for i := range want {
+		want[i].GetsDefaults = true
 	}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Errorf("targets (-want +got):\n%s", d)

@@ -15,7 +15,7 @@ const interruptionPrefix = "interrupts "
 
 // describeInterruption returns one line with all that a printed plan says.
 func describeInterruption(r apply.Risk) string {
-	return strings.TrimSuffix(interruptionPrefix+r.Text+" ("+strings.Join(r.Details, "; ")+")", " ()")
+	return strings.TrimSuffix(r.Describe()+" ("+strings.Join(r.Details, "; ")+")", " ()")
 }
 
 func isInterruption(reason string) bool { return strings.HasPrefix(reason, interruptionPrefix) }

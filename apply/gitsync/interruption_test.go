@@ -31,7 +31,7 @@ func (w *world) stopPods() {
 
 func TestInterruptionNeedsOneApproval(t *testing.T) {
 	t.Parallel()
-	const project = "{name: shop, protectAvailability: true}"
+	const project = "{name: shop}"
 	w := newWorld(t)
 	w.commitRecreated(project, "one", "")
 	w.source("shop", forbidDeletes)
@@ -61,7 +61,7 @@ func TestInterruptionNeedsOneApproval(t *testing.T) {
 
 func TestApprovedInterruptionOutlastsWave(t *testing.T) {
 	t.Parallel()
-	const project = "{name: shop, protectAvailability: true}"
+	const project = "{name: shop}"
 	const wave = "---\n{apiVersion: apps/v1, kind: Deployment, metadata: {name: first, annotations: {argocd.argoproj.io/sync-wave: \"-1\"}}, " +
 		"spec: {selector: {matchLabels: {app: first}}, template: {metadata: {labels: {app: first}}, spec: {containers: [{name: c, image: \"first:1\"}]}}}}\n"
 	w := newWorld(t)
@@ -82,11 +82,11 @@ func TestApprovedInterruptionOutlastsWave(t *testing.T) {
 func TestPendingPlanListsInterruptions(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	w.commitRecreated("{name: shop}", "one", "")
+	w.commitRecreated("{name: shop, protectAvailability: false}", "one", "")
 	w.source("shop", forbidDeletes)
 	w.completeRollout()
 
-	w.commitRecreated("{name: shop}", "two", "")
+	w.commitRecreated("{name: shop, protectAvailability: false}", "two", "")
 	pending := w.sync("shop", unchanged).Status.Pending
 	if pending == nil || strings.Contains(strings.Join(pending.Reasons, "\n"), interruptsWeb) {
 		t.Fatalf("got %+v, want a plan that waits only for its deletion", pending)

@@ -114,7 +114,7 @@ func (r *trafficRun) awaitSync(revision string, timeout time.Duration) error {
 		}
 
 		if status.Pending != nil && strings.HasSuffix(status.Pending.Revision, revision) && !source.IsApproved() {
-			if reasons := strings.Join(status.Pending.Reasons, "; "); strings.Contains(reasons, "is left behind") || strings.Contains(reasons, "DATA LOSS") {
+			if reasons := strings.Join(status.Pending.Reasons, "; "); strings.Contains(reasons, "the data") {
 				if r.judge.lacksConsent() {
 					deadline = time.Now().Add(timeout)
 				}

@@ -197,8 +197,6 @@ func printCluster(ui *terminal.Printer, c *client.Client, o Options, startup tim
 		ui.Step("data", "resumed from %s; --reset starts afresh", o.Data)
 	case o.Data != "":
 		ui.Step("data", "kept in %s until you pass --reset", o.Data)
-	case o.Command == nil:
-		ui.Step("data", "cluster state and volume data will not survive this run; use --data DIR to keep them")
 	}
 	if remedy := sandbox.UserRemedy(); remedy != "" && o.restriction == nil {
 		ui.Step("warning", "%s", remedy)

@@ -338,7 +338,7 @@ inputs: {password: hunter2}
 -- main.jsonnet --
 function(password) [
   { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'a' }, stringData: { password: password, pin: '1234' } },
-  { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a' }, data: { url: 'first:' + password } },
+  { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a' }, data: { url: 'first' } },
 ]
 `)
 	const file = "main.jsonnet"

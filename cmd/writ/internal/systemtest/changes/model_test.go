@@ -441,7 +441,6 @@ func buildBundle(p Project) (*render.Bundle, error) {
 	}
 
 	bundle := render.FromObjects(objects)
-	bundle.ProtectData = true
 	bundle.Kubernetes = &render.Kubernetes{Dependencies: render.DependenciesEnforce}
 	return bundle.Bind(nil)
 }
