@@ -63,6 +63,8 @@ type Options struct {
 	// set a different value, which is otherwise a [Conflict]. "all" matches every
 	// field.
 	ForceFields []string
+	// Waiver accepts whole kinds of risk. A plan file does not keep it.
+	Waiver Waiver
 	// KeepData keeps every object with which the plan would delete data, as it keeps claims.
 	KeepData bool
 	// PruneClaims deletes the claims and volumes that are no longer in the bundle, which
@@ -472,7 +474,7 @@ func (p *planner) finish(ctx context.Context) (*Plan, error) {
 		Held: len(p.release.Spec.Inventory), Conflicts: p.conflicts, Drift: p.drift, Defaulted: p.defaulted,
 		Stages: p.stages, Finished: p.finished, DeleteHooks: p.deleteHooks, pruned: map[object.Key]object.Object{},
 		Interruptions: convertInterruptions(p.order), Logins: p.logins, NewLogins: p.newLogins,
-		RevokesNow: p.options.RevokeNow, isDeletion: p.options.Forget,
+		RevokesNow: p.options.RevokeNow, isDeletion: p.options.Forget, waiver: p.options.Waiver,
 	}
 	plan.protect(p.findUnprotected(), p.release.Object)
 	if p.renamed != nil {

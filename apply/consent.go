@@ -11,6 +11,13 @@ import (
 	"github.com/writ-dev/writ/render"
 )
 
+// Waiver accepts all risks of some kinds, for a release that is disposable.
+type Waiver struct {
+	// By becomes [Risk.AcceptedBy].
+	By    string
+	Kinds []RiskKind
+}
+
 // ListOpenRisks returns the risks that still need consent if the given names are accepted.
 func (p *Plan) ListOpenRisks(accepted []string) []Risk {
 	return slices.DeleteFunc(p.ListRisks(), func(r Risk) bool { return r.AcceptedBy != "" || slices.Contains(accepted, r.Name) })
@@ -52,7 +59,11 @@ func RefuseRisks(risks []Risk, command string) error {
 
 	var errs diag.List
 	for _, r := range risks[:min(len(risks), maxRefusedRisks)] {
-		errs = append(errs, diag.Diagnostic{Code: riskCodes[r.Kind], Message: "the plan " + r.Describe() + "; nothing was applied without consent"})
+		d := diag.Diagnostic{Code: riskCodes[r.Kind], Message: "the plan " + r.Describe() + "; nothing was applied without consent"}
+		for _, detail := range r.Details {
+			d.Notes = append(d.Notes, diag.Note{Text: detail})
+		}
+		errs = append(errs, d)
 	}
 
 	hint := "if that is intended, pass "

@@ -31,6 +31,9 @@ func ListUnusedClaims(ctx context.Context, c api.Client, namespace string) ([]ob
 
 		isUsed := map[object.Key]bool{}
 		for _, user := range users.Items {
+			if user.Meta().DeletionTimestamp != "" {
+				continue // the cluster delays the deletion of a claim until its pods have ended
+			}
 			for _, k := range workload.ListClaims(user) {
 				isUsed[k] = true
 			}

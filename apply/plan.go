@@ -171,8 +171,9 @@ type Plan struct {
 
 	// fromFile says that what the plan tells has to be proven.
 	fromFile bool
-	// isDeletion is Options.Forget.
+	// isDeletion is Options.Forget, and waiver is Options.Waiver.
 	isDeletion bool
+	waiver     Waiver
 	// bundle is what the plan was made of, when it is not from a file.
 	bundle *render.Bundle
 	// pruned are the objects to delete, with their marks, for Options.Undoes.

@@ -54,7 +54,9 @@ func foreign(owners diff.Owners, path string) *diff.Owner {
 func (p *planner) findConflicts(it *item) error {
 	owners := diff.OwnersOf(it.live)
 	for i := range it.Changes {
-		it.Changes[i].By = foreign(owners, it.Changes[i].Path)
+		if it.Changes[i].Old != nil { // nobody has set a new field
+			it.Changes[i].By = foreign(owners, it.Changes[i].Path)
+		}
 	}
 	if !p.release.Holds(it.live) || it.Action != Update || slices.Contains(p.options.ForceFields, forceAll) {
 		return nil

@@ -69,7 +69,17 @@ const (
 
 // ListRisks returns all risks of a plan, from its other fields. Plans, saved plans, reviews and
 // sync show and refuse this one list.
-func (p *Plan) ListRisks() (risks []Risk) {
+func (p *Plan) ListRisks() []Risk {
+	risks := p.findRisks()
+	for i, r := range risks {
+		if slices.Contains(p.waiver.Kinds, r.Kind) {
+			risks[i].AcceptedBy = p.waiver.By
+		}
+	}
+	return risks
+}
+
+func (p *Plan) findRisks() (risks []Risk) {
 	for _, o := range p.Objects {
 		risks = append(risks, p.listLosses(o)...)
 	}

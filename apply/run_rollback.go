@@ -98,6 +98,7 @@ func (r *Run) planRollback(ctx context.Context, e *RollbackError) (*Plan, error)
 	for _, x := range back.Objects {
 		before := undone[x.Key]
 		holdsEarlierData := slices.ContainsFunc(back.listReleasedClaims(x.Key), o.Undoes.reusesClaim)
+		isRetained := before.Base != nil && lower.FindDataOwner(before.Base.Object) != "" // from an earlier instance
 		keepsData := r.options.Rollback.KeepData && (before.Base != nil || hasKind(x.Key, api.StatefulSet))
 		switch {
 		case x.Action == Keep && before.Action == Create && holdsVolume(x.Key):
@@ -105,10 +106,10 @@ func (r *Run) planRollback(ctx context.Context, e *RollbackError) (*Plan, error)
 		case x.Action != Delete:
 		case before.Action == Delete || before.Action == Keep: // an earlier apply left it for later
 			o.keep = append(o.keep, x.Key)
-		case holdsEarlierData, keepsData, slices.Contains(holders, x.Key):
+		case holdsEarlierData, keepsData, slices.Contains(holders, x.Key) && !isRetained:
 			o.keep = append(o.keep, x.Key)
 			e.Kept = append(e.Kept, x.Key)
-		case before.Base != nil && lower.FindDataOwner(before.Base.Object) != "": // retained from an earlier instance
+		case isRetained:
 			o.orphan = append(o.orphan, x.Key)
 		case before.Adopted || before.Action == Replace: // older plans do not mark a replacement as adopted
 			o.Orphan = true // it may need what the apply created

@@ -66,6 +66,8 @@ type Project struct {
 	// PatchFiles are the files that any unit names as patches. They are never rendered as
 	// manifests, even if another entry replaces the units.
 	PatchFiles []string
+	// ValuesFiles are the files that any chart takes its values from. They are no manifests either.
+	ValuesFiles []string
 	// Environments are the ways in which the project is rendered.
 	Environments []Environment
 	// Modules is a cache of CUE modules, relative to the directory; see
@@ -332,16 +334,13 @@ func ParseProject(data []byte) (*Project, error) {
 	if err := r.errs.Err(); err != nil {
 		return nil, err
 	}
-	p.DescribesRelease = p.HasPrograms() || (p.Repository == nil && (p.Name != "" || p.Namespace != ""))
+
+	hasPrograms := len(p.Units)+len(p.Environments)+len(p.Images) > 0 || p.Entry != "."
+	p.DescribesRelease = hasPrograms || (p.Repository == nil && (p.Name != "" || p.Namespace != "" || r.namesEntry))
 	if len(p.Units) == 0 {
 		p.SetEntry(p.Entry)
 	}
 	return p, nil
-}
-
-// HasPrograms reports whether the project file says what to render.
-func (p *Project) HasPrograms() bool {
-	return len(p.Units)+len(p.Environments)+len(p.Images) > 0 || p.Entry != "."
 }
 
 // SetEntry makes an entry all that the project has: one program, or each that a pattern
@@ -372,6 +371,8 @@ type projectReader struct {
 	// data is the text of the file. manifest is its value, once an inline patch needs it.
 	data     []byte
 	manifest *lang.Value
+	// namesEntry says that the file has the field entry, even if with the default.
+	namesEntry bool
 	// environmentKeys are the environments that units name, which may be defined later in the file.
 	environmentKeys []environmentKey
 }
@@ -392,6 +393,7 @@ func (r *projectReader) read(n *yaml.Node) {
 			r.p.Namespace = r.name(v, ".namespace")
 		case "entry":
 			r.p.Entry = r.path(v, ".entry")
+			r.namesEntry = true
 		case "inputs":
 			r.p.Inputs, r.p.InputPos, r.p.Code = r.inputs(v, ".inputs")
 		case "registry":

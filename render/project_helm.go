@@ -52,7 +52,10 @@ func (r *projectReader) readValues(n *yaml.Node, at string) []string {
 		r.fail(nodePos(n), at, "must be a list of files or programs", "write values: [values.yaml, values.cue]")
 		return nil
 	}
-	return r.paths(n, at)
+
+	files := r.paths(n, at)
+	r.p.ValuesFiles = append(r.p.ValuesFiles, files...)
+	return files
 }
 
 func (r *projectReader) readKubeVersion(n *yaml.Node, at string) string {

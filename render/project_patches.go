@@ -143,9 +143,9 @@ func (u Unit) resolvePatches(e Environment, units []Unit) []lang.Patch {
 	return patches
 }
 
-// listPatchFilesIn returns the project's patch files that lie directly in a directory.
+// listPatchFilesIn returns the project's patch and values files that lie directly in a directory.
 func (p *Project) listPatchFilesIn(dir string) (files []string) {
-	for _, name := range p.PatchFiles {
+	for _, name := range slices.Concat(p.PatchFiles, p.ValuesFiles) {
 		if path.Dir(name) == dir {
 			files = append(files, name)
 		}

@@ -28,6 +28,8 @@ func deployment(o object.Object, v View) (Status, error) {
 		moving = "waiting for the controller to observe generation " + fmt.Sprint(d.Generation)
 	case s.UpdatedReplicas < want:
 		moving = count(s.UpdatedReplicas, want, "of the new version exist")
+	case s.Replicas > s.UpdatedReplicas && s.AvailableReplicas < s.Replicas && s.AvailableReplicas <= s.Replicas-s.UpdatedReplicas:
+		moving = fmt.Sprintf("the new pods are not ready, so %d pods of the old version are left", s.Replicas-s.UpdatedReplicas)
 	case s.Replicas > s.UpdatedReplicas:
 		moving = fmt.Sprintf("%d pods of the old version are left", s.Replicas-s.UpdatedReplicas)
 	case s.AvailableReplicas < want:

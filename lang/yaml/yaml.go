@@ -24,6 +24,7 @@
 package yaml
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"path"
@@ -146,7 +147,7 @@ func entryFiles(reader *lang.Reader, p lang.Program) ([]string, error) {
 	var files []string
 	for _, e := range entries {
 		name := path.Join(entry, e.Name())
-		if !e.IsDir() && Holds(e.Name()) && !slices.Contains(p.Settings.Omitted, name) {
+		if !e.IsDir() && Holds(e.Name()) && !slices.Contains(p.Settings.Omitted, name) && !isSavedPlan(reader, name) {
 			files = append(files, name)
 		}
 	}
@@ -157,4 +158,10 @@ func entryFiles(reader *lang.Reader, p lang.Program) ([]string, error) {
 		}}
 	}
 	return files, nil
+}
+
+// isSavedPlan reports whether a file is from 'writ plan --out'. The objects in it are no manifests.
+func isSavedPlan(reader *lang.Reader, name string) bool {
+	text, _ := reader.ReadFile(name) // parsing reports the error
+	return bytes.HasPrefix(text, []byte(`{"format":"writ.dev/plan/`))
 }

@@ -185,8 +185,6 @@ type Options struct {
 	RollbackOnFailure bool
 	// Accept is apply.CommitOptions.Accept.
 	Accept []string
-	// Waived are the kinds of risk that need no consent, because the target is disposable.
-	Waived []apply.RiskKind
 	// FailsOnCrashLoop ends the wait before its timeout if a workload keeps crashing.
 	FailsOnCrashLoop bool
 	// HidePlan prints neither the plan nor the result of a deletion.

@@ -26,7 +26,7 @@ func (c *Cluster) DeleteClaim(ctx context.Context, name string, o Options) error
 	if !slices.ContainsFunc(unused, func(other object.Object) bool { return other.Key() == k }) {
 		return diag.List{{
 			Code: "DELETES", Object: k.String(), Message: "is in use; nothing was deleted",
-			Hint: "remove its mounts from the project, apply, and wait until the old pods have ended",
+			Hint: "remove its mounts from the project, or the workload that has them, and apply",
 		}}
 	}
 

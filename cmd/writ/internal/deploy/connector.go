@@ -3,6 +3,7 @@ package deploy
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/kube"
@@ -124,13 +125,33 @@ func (f Connector) ConnectToRelease(ctx context.Context, namespace *string, name
 		err = c.DetectTarget(ctx)
 	}
 	if err == nil && *namespace == "" {
-		*namespace, err = c.FindNamespace(ctx, api.ReleaseKind, name)
+		*namespace, err = f.findReleaseNamespace(ctx, c, name)
 	}
 	if err != nil {
 		c.Close()
 		return nil, err
 	}
 	return c, nil
+}
+
+// findReleaseNamespace looks in the context's namespace, and then where the enclosing project puts
+// a release of that name. An empty name stands for the release of a project without environments.
+func (f Connector) findReleaseNamespace(ctx context.Context, c *Cluster, name string) (string, error) {
+	exists := func(namespace string) bool {
+		found, _ := destination.ObjectExists(ctx, c, api.ReleaseKind, namespace, name) // the user may have no rights there
+		return found
+	}
+
+	if p, err := f.OpenProject(); err == nil { // the command does not need the project
+		for _, e := range append(slices.Clone(p.File.Environments), render.Environment{}) {
+			release, namespace := p.Release(e)
+			isNamed := release == name || (name == "" && len(p.File.Environments) == 0)
+			if isNamed && cmp.Or(e.Namespace, p.File.Namespace) != "" && !exists(c.Namespace) && exists(namespace) {
+				return namespace, nil
+			}
+		}
+	}
+	return c.FindNamespace(ctx, api.ReleaseKind, name)
 }
 
 // ConnectToNamespace is Connect for objects in a namespace. It sets an empty namespace to that

@@ -8,8 +8,10 @@ import (
 	"github.com/writ-dev/writ/lang/shellword"
 )
 
-// DevelopmentRisks are the kinds that writ up waives: all but the deletion of data.
-var DevelopmentRisks = []apply.RiskKind{apply.RiskLeftData, apply.RiskInterruption, apply.RiskCutOff, apply.RiskMassDeletion}
+// DevelopmentWaiver lets writ up apply without asking. It covers all but the deletion of data.
+var DevelopmentWaiver = apply.Waiver{
+	By: "writ up", Kinds: []apply.RiskKind{apply.RiskLeftData, apply.RiskInterruption, apply.RiskCutOff, apply.RiskMassDeletion},
+}
 
 // Confirm prints the plan, and returns an error unless the options and the user allow it.
 func (c *Change) Confirm(o Options) error {
@@ -27,7 +29,7 @@ func (c *Change) Confirm(o Options) error {
 // obtainConsent asks for each risk that the options do not accept. With --yes, or without a
 // terminal, it refuses them.
 func (c *Change) obtainConsent(o Options) error {
-	risks := c.Plan.ListOpenRisks(c.listAccepted(o))
+	risks := c.Plan.ListOpenRisks(slices.Concat(o.Accept, c.answered))
 	if o.Yes || !c.ui.CanAsk() {
 		return apply.RefuseRisks(risks, c.formatCommand())
 	}
@@ -39,12 +41,6 @@ func (c *Change) obtainConsent(o Options) error {
 		c.answered = append(c.answered, name)
 	}
 	return nil
-}
-
-// listAccepted returns the names of the risks that have consent so far.
-func (c *Change) listAccepted(o Options) []string {
-	waived := slices.DeleteFunc(c.Plan.ListRisks(), func(r apply.Risk) bool { return !slices.Contains(o.Waived, r.Kind) })
-	return slices.Concat(o.Accept, c.answered, apply.NameRisks(waived))
 }
 
 // formatCommand returns the running command for the user to repeat, without the values of secret

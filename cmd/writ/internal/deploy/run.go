@@ -144,7 +144,8 @@ func (c *Change) Commit(ctx context.Context, o Options) (uint64, error) {
 			}
 		},
 		CommitOptions: apply.CommitOptions{
-			Bundle: c.bundle, Server: c.server, KeepRevisions: o.KeepRevisions, Accept: c.listAccepted(o), Command: c.formatCommand(),
+			Bundle: c.bundle, Server: c.server, KeepRevisions: o.KeepRevisions,
+			Accept: slices.Concat(o.Accept, c.answered), Command: c.formatCommand(),
 		},
 		Report: c.reportStage,
 	}

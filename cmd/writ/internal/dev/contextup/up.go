@@ -217,8 +217,8 @@ func (s *session) unpinEnvironment(p *project.Project) {
 // buildOptions asks for nothing and deletes no data, since nobody confirms the plans.
 func (s *session) buildOptions() deploy.Options {
 	return deploy.Options{
-		Options: apply.Options{ForceFields: []string{"all"}, KeepData: true},
-		Timeout: s.options.Timeout, Yes: true, Accept: s.options.Accept, Waived: deploy.DevelopmentRisks,
+		Options: apply.Options{ForceFields: []string{"all"}, KeepData: true, Waiver: deploy.DevelopmentWaiver},
+		Timeout: s.options.Timeout, Yes: true, Accept: s.options.Accept,
 		FailsOnCrashLoop: s.options.Command != nil,
 	}
 }

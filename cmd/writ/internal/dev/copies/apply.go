@@ -7,7 +7,6 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
@@ -25,7 +24,6 @@ func Apply(ctx context.Context, f deploy.Connector, p *project.Project, r Reques
 	}
 	defer c.Close()
 
-	o.Waived = []apply.RiskKind{apply.RiskMassDeletion} // another selection may prune most of a copy
 	lock, err := c.Claim(ctx, o, o.Timeout)
 	if err != nil {
 		return err

@@ -49,11 +49,19 @@ func (c *Copy) planCurrent(ctx context.Context, o apply.Options) (*deploy.Change
 	return c.plan(ctx, o, m)
 }
 
+// waiver covers the harm that stays inside a copy. Another selection may prune most of it.
+var waiver = apply.Waiver{
+	By: "the copy", Kinds: []apply.RiskKind{apply.RiskDataLoss, apply.RiskLeftData, apply.RiskInterruption, apply.RiskMassDeletion},
+}
+
 // plan computes the change of the copy's release. m is nil for a new copy. That plan may also
 // create the namespace, and so is only for showing.
 func (c *Copy) plan(ctx context.Context, o apply.Options, m *Mark) (*deploy.Change, error) {
 	o.Release, o.Namespace = c.getReleaseName(), c.Namespace
 	o.SkipCanaries = true // a copy has no traffic to judge them by
+	if o.Waiver.By == "" {
+		o.Waiver = waiver
+	}
 	createsNamespace := m == nil && !c.IsGuest
 
 	// A schedule that was resumed by hand stays so.

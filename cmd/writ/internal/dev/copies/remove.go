@@ -12,7 +12,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
@@ -168,7 +167,7 @@ func deleteRelease(ctx context.Context, c *deploy.Cluster, m *Mark, o deploy.Opt
 	o.Yes = true
 	o.HidePlan = true
 	o.PruneClaims = true
-	o.Waived = []apply.RiskKind{apply.RiskDataLoss}
+	o.Waiver = waiver
 	err = c.DeleteRelease(ctx, o)
 	if err == nil || ctx.Err() != nil {
 		return err

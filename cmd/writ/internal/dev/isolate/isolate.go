@@ -134,7 +134,6 @@ func Derive(b *render.Bundle, o Options, narrow func(*render.Bundle) (*render.Bu
 
 	x.Bundle = narrowed.ReplaceDocuments(documents)
 	x.Bundle.Kubernetes = x.adaptSettings(b.Kubernetes)
-	x.Bundle.Unprotected = render.Unprotected{Data: true, Availability: true}
 	return &x.Copy, nil
 }
 

@@ -258,7 +258,10 @@ func (w *watcher) commitEnvironment(ctx context.Context, p *project.Project, e p
 	ui := w.UI
 	o := w.options
 
-	change, err := deploy.NewLocalCluster(ui, w.client).PlanEnvironment(ctx, p, e, apply.Options{Adopt: true, ForceFields: []string{"all"}, KeepData: true, Observe: o.Observe, SkipCanaries: true})
+	change, err := deploy.NewLocalCluster(ui, w.client).PlanEnvironment(ctx, p, e, apply.Options{
+		Adopt: true, ForceFields: []string{"all"}, Observe: o.Observe, SkipCanaries: true,
+		KeepData: true, Waiver: deploy.DevelopmentWaiver,
+	})
 	if err != nil {
 		return nil, o.suggestReset(err)
 	}
@@ -271,7 +274,7 @@ func (w *watcher) commitEnvironment(ctx context.Context, p *project.Project, e p
 	change.Plan.Print(ui.Out, ui.Color)
 	fmt.Fprintln(ui.Out)
 
-	options := deploy.Options{Timeout: o.Timeout, FailsOnCrashLoop: o.Command != nil, Accept: o.Accept, Waived: deploy.DevelopmentRisks}
+	options := deploy.Options{Timeout: o.Timeout, FailsOnCrashLoop: o.Command != nil, Accept: o.Accept}
 	change.UploadImages(ctx, e.Spec.Name)
 	if o.restriction != nil {
 		return nil, commitWithoutPods(ctx, ui, change, options)
