@@ -137,8 +137,8 @@ func (f Connector) ConnectToRelease(ctx context.Context, namespace *string, name
 // findReleaseNamespace looks in the context's namespace, and then where the enclosing project puts
 // a release of that name. An empty name stands for the release of a project without environments.
 func (f Connector) findReleaseNamespace(ctx context.Context, c *Cluster, name string) (string, error) {
-	exists := func(namespace string) bool {
-		found, _ := destination.ObjectExists(ctx, c, api.ReleaseKind, namespace, name) // the user may have no rights there
+	exists := func(namespace, release string) bool {
+		found, _ := destination.ObjectExists(ctx, c, api.ReleaseKind, namespace, release) // the user may have no rights there
 		return found
 	}
 
@@ -146,7 +146,7 @@ func (f Connector) findReleaseNamespace(ctx context.Context, c *Cluster, name st
 		for _, e := range append(slices.Clone(p.File.Environments), render.Environment{}) {
 			release, namespace := p.Release(e)
 			isNamed := release == name || (name == "" && len(p.File.Environments) == 0)
-			if isNamed && cmp.Or(e.Namespace, p.File.Namespace) != "" && !exists(c.Namespace) && exists(namespace) {
+			if isNamed && cmp.Or(e.Namespace, p.File.Namespace) != "" && !exists(c.Namespace, release) && exists(namespace, release) {
 				return namespace, nil
 			}
 		}
