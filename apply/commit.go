@@ -189,7 +189,9 @@ type commit struct {
 	options     CommitOptions
 	transaction string
 	release     *record.Release
-	tx          transaction
+	// fileMask hides the values that a plan file lacks. It is zero for other plans.
+	fileMask secret.Mask
+	tx       transaction
 	// recorded caches the documents of the plan's record.
 	recorded []object.Object
 	moved    []Moved
@@ -214,6 +216,12 @@ func (cm *commit) prepare(ctx context.Context) error {
 	if err := cm.live.expect(ctx, keys); err != nil {
 		return err
 	}
+	if cm.plan.fromFile {
+		if cm.fileMask, err = readMask(ctx, cm.live, keys, cm.options.Bundle); err != nil {
+			return err
+		}
+	}
+
 	docs := map[object.Key]render.Document{}
 	if cm.options.Bundle != nil {
 		for _, d := range cm.options.Bundle.Documents {
@@ -291,7 +299,11 @@ func (cm *commit) object(ctx context.Context, o ObjectPlan, doc render.Document)
 	if marker := protect.FindKeepMarker(live); marker != "" && o.Action == Delete { // a plan file could misstate that
 		return diag.List{{Code: "DELETES", Object: o.Key.String(), Message: "is marked " + marker + ", but the plan deletes it; nothing was applied", Hint: "plan again"}}
 	}
-	it := &item{ObjectPlan: o, kind: kind, live: live, origin: doc.Origin}
+	it := &item{ObjectPlan: o, kind: kind, live: live, origin: doc.Origin, fileMask: cm.fileMask}
+	it.Changes = slices.Clone(o.Changes)
+	for i, c := range it.Changes { // the file may hide fewer values than are known now
+		it.Changes[i].Change = maskChange(cm.fileMask, c.Change)
+	}
 	if err := cm.restoreDocument(ctx, it, doc.Object); err != nil {
 		return err
 	}
@@ -306,8 +318,11 @@ func (cm *commit) object(ctx context.Context, o ObjectPlan, doc render.Document)
 // drift records what differs between the live object and the one planned
 // against.
 func (cm *commit) drift(kind api.Kind, o *ObjectPlan, live object.Object) (bool, error) {
+	if cm.plan.fromFile {
+		o.Base.mask = cm.fileMask
+	}
 	if live.Meta().ResourceVersion == o.Base.ResourceVersion || o.Action == Delete && o.LeftBy != "" {
-		return false, nil
+		return false, cm.unmaskBase(kind, o.Base, live)
 	}
 	by := func(path string) string { return cm.author(live, path) }
 	if secret.Is(o.Key) {
@@ -318,15 +333,18 @@ func (cm *commit) drift(kind api.Kind, o *ObjectPlan, live object.Object) (bool,
 		cm.moved = append(cm.moved, Moved{Key: o.Key, What: "was marked for deletion"})
 		return true, nil
 	}
-	base := dropRestart(dropBookkeeping(own(kind, o.Base.Object.Tree())))
-	now := dropRestart(dropBookkeeping(own(kind, live.Tree())))
+	base := dropRestart(dropBookkeeping(own(kind, cm.fileMask.Object(o.Base.Object).Tree())))
+	now := dropRestart(dropBookkeeping(own(kind, cm.fileMask.Object(live).Tree())))
 	changes := slices.DeleteFunc(diff.Compare(kind, base, now), func(c diff.Change) bool { return o.ignores(c.Path) })
 	if len(changes) > 0 {
 		cm.moved = append(cm.moved, Moved{Key: o.Key, What: "was changed", Deltas: deltas(kind, o, changes, by)})
 		return true, nil
 	}
-	o.Base = &Base{UID: o.Base.UID, ResourceVersion: live.Meta().ResourceVersion, Object: o.Base.Object}
-	return false, nil
+
+	err := cm.unmaskBase(kind, o.Base, live)
+	o.Base = new(*o.Base)
+	o.Base.ResourceVersion = live.Meta().ResourceVersion
+	return false, err
 }
 
 // dropRestart removes the annotation by which the server restarts a workload for new variables,

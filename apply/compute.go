@@ -241,6 +241,10 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 	if err := cmp.Or(reads.Wait(), liveErr); err != nil {
 		return nil, err
 	}
+	if p.mask, err = readMask(ctx, p.live, p.keys(), b); err != nil {
+		return nil, err
+	}
+
 	p.warnIfIncomplete()
 	p.warnIfCanaryIsUndone()
 	if r.Damage != nil {
@@ -351,6 +355,7 @@ type planner struct {
 	options  Options
 	release  *record.Release
 	sealer   secret.Sealer
+	mask     secret.Mask
 	items    []*item
 	facts    *facts.Set
 	warnings []string
@@ -405,6 +410,8 @@ type item struct {
 	origin render.Origin
 	doc    object.Object
 	live   object.Object
+	// fileMask hides the values that a plan file lacks, for comparisons with that file.
+	fileMask secret.Mask
 	// withDefaults is the document with today's defaults, if doc withholds them.
 	withDefaults object.Object
 	// previous is the document as applied before, if it was.
@@ -461,7 +468,7 @@ func (p *planner) base(live object.Object, tree map[string]any) (*Base, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Base{UID: live.Meta().UID, ResourceVersion: live.Meta().ResourceVersion, Object: o}, nil
+	return &Base{UID: live.Meta().UID, ResourceVersion: live.Meta().ResourceVersion, Object: o, mask: p.mask}, nil
 }
 
 // finish makes the plan of the items.

@@ -99,9 +99,10 @@ func deltas(kind api.Kind, o *ObjectPlan, changes []diff.Change, by func(path st
 	if !o.Object.IsZero() {
 		wanted = o.Object
 	}
-	tree := wanted.Tree()
+	tree := o.Base.mask.Object(wanted).Tree()
 	var out []Delta
 	for _, c := range changes {
+		c = maskChange(o.Base.mask, c)
 		d := Delta{Path: c.Path, Base: c.Old, Live: c.New, By: by(c.Path)}
 		if o.Action != Delete {
 			d.Wanted, _ = diff.Get(kind, tree, c.Path)

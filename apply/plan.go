@@ -28,6 +28,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
@@ -280,8 +281,12 @@ type Base struct {
 	UID string `json:"uid"`
 	// ResourceVersion is the object's metadata.resourceVersion.
 	ResourceVersion string `json:"resourceVersion"`
-	// Object is the object without its status and without Secret values.
+	// Object is the object without its status and without Secret values. In JSON, those
+	// values are also hidden in objects of other kinds.
 	Object object.Object `json:"object"`
+
+	// mask hides the secret values in what is shown or saved of the object.
+	mask secret.Mask
 }
 
 // Access is a network connection that a consumer is allowed to make.

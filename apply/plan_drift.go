@@ -79,7 +79,7 @@ func (p *planner) reportDrift(it *item) {
 			p.defaulted++
 		}
 		if d.Class != DefaultedField || p.options.Defaulted {
-			d.Applied, d.Live = p.hideSecretInput(d.Applied), p.hideSecretInput(d.Live)
+			d.Applied, d.Live = p.mask.Value(d.Path, d.Applied), p.mask.Value(d.Path, d.Live)
 			p.drift = append(p.drift, d)
 		}
 	}

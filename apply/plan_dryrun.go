@@ -15,7 +15,6 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/render"
 )
 
 // dryRun has the server merge and validate the plan, and takes what really
@@ -148,7 +147,12 @@ func (it *item) becomes() []diff.Change {
 		// On Kubernetes, a controller may write between the read and the dry run.
 		before, after = dropBookkeeping(before), dropBookkeeping(after)
 	}
-	return diff.Compare(it.kind, own(it.kind, before), own(it.kind, after))
+
+	changes := diff.Compare(it.kind, own(it.kind, before), own(it.kind, after))
+	for i, c := range changes {
+		changes[i] = maskChange(it.fileMask, c)
+	}
+	return changes
 }
 
 // restarts tells when a change replaces a workload's pods.
@@ -190,27 +194,10 @@ func (p *planner) changes(it *item, changes []diff.Change) []FieldChange {
 	for i, c := range changes {
 		if secret.Is(it.Key) {
 			c.Old, c.New = p.sealer.Value(c.Path, c.Old), p.sealer.Value(c.Path, c.New)
-		} else {
-			c.Old, c.New = p.hideSecretInput(c.Old), p.hideSecretInput(c.New)
 		}
-		out[i] = FieldChange{Change: c, Pos: it.origin.Field(c.Path)}
+		out[i] = FieldChange{Change: maskChange(p.mask, c), Pos: it.origin.Field(c.Path)}
 	}
 	return out
-}
-
-// hideSecretInput replaces a value that contains a secret input, which an earlier version
-// of Writ or another tool may have put into a live object.
-func (p *planner) hideSecretInput(value any) any {
-	if p.bundle == nil { // a commit verifies its plan without one
-		return value
-	}
-
-	for _, name := range p.bundle.KnownSecretInputs {
-		if input := p.bundle.Inputs[name]; value != nil && input != "" && strings.Contains(fmt.Sprint(value), input) {
-			return render.Redacted
-		}
-	}
-	return value
 }
 
 // dryRunItems validates items with a dry run, without predicting their results.

@@ -189,7 +189,7 @@ func (o ObjectPlan) compareWith(old ObjectPlan) ObjectPlan {
 	o.Why = "replaces " + old.Key.Name
 	for _, c := range diff.Compare(api.ConfigMap, old.Base.Object.Tree(), o.Object.Tree()) {
 		if !diff.Contains(".metadata", c.Path) {
-			o.Changes = append(o.Changes, FieldChange{Change: c})
+			o.Changes = append(o.Changes, FieldChange{Change: maskChange(old.Base.mask, c)})
 		}
 	}
 	return o
@@ -293,7 +293,7 @@ func (out *printer) object(o ObjectPlan, more []string) {
 		if c.By != nil {
 			by = "  set by " + ownerText(*c.By)
 		}
-		if flag := display.FindFlag(o.baseObject(), c.Change); flag != "" {
+		if flag := display.FindFlag(o.maskBase(), c.Change); flag != "" {
 			out.line("", "      after %s:", flag)
 		}
 		out.printChange("", "      ", c.Change, at(c.Pos)+by)

@@ -28,7 +28,7 @@ func (o ObjectPlan) alignChanges() []FieldChange {
 		changes[i] = c.Change
 	}
 	var out []FieldChange
-	for _, c := range display.AlignLists(o.baseObject(), changes) {
+	for _, c := range display.AlignLists(o.maskBase(), changes) {
 		shown := o.Changes[c.Source]
 		if c.New == nil && c.Path == api.FieldPath(".metadata.annotations", api.AnnotationCanaryState) {
 			continue // Writ's own bookkeeping
@@ -45,7 +45,7 @@ func (o ObjectPlan) alignChanges() []FieldChange {
 func (p *Plan) alignDrift() []Drift {
 	live := map[object.Key]object.Object{}
 	for _, o := range p.Objects {
-		live[o.Key] = o.baseObject()
+		live[o.Key] = o.maskBase()
 	}
 	var out []Drift
 	for rest := p.Drift; len(rest) > 0; {

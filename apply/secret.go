@@ -1,13 +1,19 @@
 package apply
 
 import (
+	"bytes"
+	"cmp"
+	"context"
 	"crypto/pbkdf2"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"maps"
 	"strings"
 
 	"github.com/writ-dev/writ/apply/secret"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
 )
@@ -36,12 +42,62 @@ func (p *Plan) sameSecrets(b *render.Bundle) bool {
 	return sealed(b, salt) == p.Secrets
 }
 
+// readMask returns the mask for the secret inputs and the Secrets of b, which may be nil, and for the
+// live Secrets among keys. Those have the values that a plan replaces.
+func readMask(ctx context.Context, live *reader, keys []object.Key, b *render.Bundle) (secret.Mask, error) {
+	b = cmp.Or(b, &render.Bundle{})
+
+	var inputs, values []string
+	for _, name := range b.KnownSecretInputs {
+		inputs = append(inputs, b.Inputs[name])
+	}
+	for _, d := range b.Documents {
+		values = append(values, secret.ListValues(d.Object)...)
+	}
+
+	for _, k := range keys {
+		if !secret.Is(k) {
+			continue
+		}
+
+		o, err := live.get(ctx, k)
+		if err != nil {
+			return secret.Mask{}, err
+		}
+		values = append(values, secret.ListValues(o)...)
+	}
+
+	mask := secret.NewMask(append(values, inputs...), nil)
+	mask.Unique = inputs
+	return mask, nil
+}
+
+func maskChange(m secret.Mask, c diff.Change) diff.Change {
+	c.Old, c.New = m.Value(c.Path, c.Old), m.Value(c.Path, c.New)
+	return c
+}
+
+// maskBase returns the live object as it may be shown or saved.
+func (o ObjectPlan) maskBase() object.Object {
+	if o.Base == nil {
+		return object.Object{}
+	}
+	return o.Base.mask.Object(o.Base.Object)
+}
+
+// unmaskBase gives the base of a saved plan the values that its file lacks, from a live object
+// that has not changed since. The later steps and a rollback need them.
+func (cm *commit) unmaskBase(kind api.Kind, base *Base, live object.Object) (err error) {
+	if cm.plan.fromFile && !secret.Is(live.Key()) && bytes.Contains(base.Object.JSON(), []byte(render.Redacted)) {
+		base.Object, err = object.FromTree(own(kind, live.Tree()))
+	}
+	return err
+}
+
 // with returns a copy of m in which name is v.
 func with(m map[string]any, name string, v any) map[string]any {
 	out := make(map[string]any, len(m)+1)
-	for k, old := range m {
-		out[k] = old
-	}
+	maps.Copy(out, m)
 	out[name] = v
 	return out
 }
@@ -51,6 +107,10 @@ func with(m map[string]any, name string, v any) map[string]any {
 func (o ObjectPlan) MarshalJSON() ([]byte, error) {
 	type plain ObjectPlan
 	p := plain(o)
+	if o.Base != nil {
+		p.Base = &Base{UID: o.Base.UID, ResourceVersion: o.Base.ResourceVersion, Object: o.maskBase()}
+	}
+
 	if secret.Is(o.Key) && !o.Object.IsZero() && !o.Sealed {
 		sealed, err := object.FromTree(secret.NewSealer().Tree(o.Object.Tree()))
 		if err != nil {

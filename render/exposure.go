@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -23,6 +24,17 @@ var (
 // IsCredential reports whether the name or the form of an input says that it is a credential.
 func IsCredential(name, value string) bool {
 	return value != "" && !isBoolean(value) && (credentialName.MatchString(name) || urlPassword.MatchString(value))
+}
+
+// IsConfidential reports whether the value of a Secret's key is to be hidden in other objects too.
+// That excludes the values that Secrets commonly share with them, and placeholders.
+func IsConfidential(name, value string) bool {
+	if len(value) < minFragment || plainAddress.MatchString(value) || strings.Contains(value, lang.Unknown) {
+		return false
+	}
+
+	describesBinding := name == "type" || name == "provider"
+	return IsCredential(name, value) || !hasPublicName(name) && !describesBinding
 }
 
 // isKnownSecret decides about an input that was not cleared. That alone proves little: its probe

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"runtime"
@@ -85,7 +86,8 @@ func (o Output) in(dir string) Output {
 // there earlier and that are no longer rendered. Files that it did not write
 // are left alone; where one is in the way, nothing is written. What does not
 // change is not touched. Each file is complete or absent at any moment.
-// Only its owner can read a file with Secret values, and a .gitignore lists it.
+// Only its owner can read a file with Secret values, and a .gitignore lists it. If Git
+// tracks such a file, nothing is written.
 func WriteDir(dir string, of Output, docs []Document) (Written, error) {
 	of = of.in(dir)
 	if err := atomicfile.MkdirAll(dir, atomicfile.Options{Mode: 0o755}); err != nil {
@@ -106,13 +108,16 @@ func WriteDir(dir string, of Output, docs []Document) (Written, error) {
 		return Written{}, err
 	}
 
-	w := Written{Files: len(names)}
 	ignores := map[string]string{}
+	var secrets []string
 	for _, name := range names {
 		if want[name].hasPlainSecret() {
 			ignores[path.Join(path.Dir(name), ignoreFile)] += "/" + path.Base(name) + "\n"
-			w.Secrets++
+			secrets = append(secrets, name)
 		}
+	}
+	if err := RefuseTracked(dir, secrets); err != nil {
+		return Written{}, err
 	}
 
 	all := slices.AppendSeq(slices.Clone(names), maps.Keys(ignores))
@@ -130,6 +135,7 @@ func WriteDir(dir string, of Output, docs []Document) (Written, error) {
 		}
 	}
 
+	w := Written{Files: len(names), Secrets: len(secrets)}
 	var changed atomic.Int64
 	var g errgroup.Group
 	g.SetLimit(runtime.GOMAXPROCS(0))
@@ -171,6 +177,35 @@ func WriteDir(dir string, of Output, docs []Document) (Written, error) {
 		}
 	}
 	return w, writeManifest(root, manifest{of, all})
+}
+
+// RefuseTracked fails if Git tracks one of the named files below dir, which are to hold secrets:
+// no .gitignore protects such a file. Neither the files nor dir need to exist.
+func RefuseTracked(dir string, names []string) error {
+	if len(names) == 0 {
+		return nil
+	}
+
+	// Git must run in a directory that exists, and that decides on the repository.
+	root, prefix := filepath.Clean(dir), ""
+	for _, err := os.Stat(root); err != nil && root != filepath.Dir(root); _, err = os.Stat(root) {
+		root, prefix = filepath.Dir(root), path.Join(filepath.Base(root), prefix)
+	}
+
+	out, _ := exec.Command("git", "-C", root, "ls-files", "-z").Output() // there may be no repository, or no Git
+	tracked := strings.Split(string(out), "\x00")
+
+	var problems diag.List
+	for _, name := range names {
+		if slices.Contains(tracked, path.Join(prefix, name)) {
+			problems = append(problems, diag.Diagnostic{
+				Code: "RENDER007", Pos: diag.Position{File: path.Join(filepath.ToSlash(dir), name)},
+				Message: "would hold a secret in plain text, but Git tracks the file",
+				Hint:    "run 'git rm --cached' on it, or write to another directory; to commit a Secret, encrypt its source with SOPS",
+			})
+		}
+	}
+	return problems.Err()
 }
 
 func (d Document) hasPlainSecret() bool {

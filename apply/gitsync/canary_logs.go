@@ -80,12 +80,10 @@ func (p *pass) cleanLogs(lines []string) (cleaned []string) {
 
 	masked := strings.Split(strings.Join(slices.Collect(maps.Keys(values)), "\n"), "\n")
 	masked = slices.DeleteFunc(masked, func(value string) bool { return len(value) < minMaskedBytes })
-	slices.SortFunc(masked, func(a, b string) int { return len(b) - len(a) }) // one may contain another
+	mask := secret.NewMask(masked, nil)
 
 	for _, line := range lines {
-		for _, value := range masked {
-			line = strings.ReplaceAll(line, value, "***")
-		}
+		line = mask.Value("", line).(string)
 		if len(line) > maxLogLineBytes {
 			line = line[:maxLogLineBytes] + "..."
 		}

@@ -131,14 +131,14 @@ func (p *pass) readCommit(ctx context.Context, r *repository, since time.Time) {
 		return
 	}
 
+	if !p.checkInputs(ctx, nil) {
+		return
+	}
+
 	p.rendering, err = r.render(ctx, p.loop, p.source, tree.tree)
 	if err == nil {
-		// The project's own inputs are not stored in the Source.
-		for _, name := range p.rendering.KnownSecretInputs {
-			if p.source.Spec.Inputs[name] != "" {
-				p.fail(api.SourceRendered, SecretInput, false, NewSecretInputError(name))
-				return
-			}
+		if !p.checkInputs(ctx, p.rendering.KnownSecretInputs) {
+			return
 		}
 
 		if err := p.decryptRendering(ctx); err != nil {

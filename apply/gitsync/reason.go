@@ -31,8 +31,9 @@ const (
 	reasonCycle = "DependencyCycle"
 	// reasonRender means that the commit does not render, or fails its checks. Nothing of it is applied.
 	reasonRender = "RenderFailed"
-	// SecretInput means that a value in spec.inputs goes into a Secret. Nothing of the commit is applied.
-	SecretInput = "SecretInput"
+	// reasonSecretInput means that a value in spec.inputs goes into a Secret. Sync erases the value, and
+	// applies no commit until the input is removed.
+	reasonSecretInput = "SecretInput"
 	// reasonDecrypt means that a SOPS file of the commit cannot be decrypted. Nothing of it is applied.
 	reasonDecrypt = "DecryptionFailed"
 	// reasonRefused means that Writ or the cluster has refused the plan, for example because a right

@@ -213,6 +213,8 @@ func Compare(base, head string, pairs []Pair) (*Review, error) {
 		review: &Review{Base: base, Head: head},
 		groups: map[string]*Group{}, sealer: secret.NewSealer(),
 	}
+	c.mask = secret.NewMask(listSecretValues(pairs), c.sealer.Seal)
+
 	for _, p := range joinRenamed(pairs) {
 		if err := c.environment(p); err != nil {
 			return nil, err
@@ -258,6 +260,7 @@ type comparison struct {
 	groups map[string]*Group
 	order  []*Group
 	sealer secret.Sealer
+	mask   secret.Mask
 	// immutable is for the current environment.
 	immutable risk.ImmutableFields
 	// compiled says that the current environment was compiled for Kubernetes.
@@ -302,8 +305,8 @@ func (c *comparison) environment(p Pair) error {
 	}
 	c.compiled, c.generated = lower.IsCompiled(slices.Concat(documents(p.Old), documents(p.New))), lower.PolicySummary{}
 
-	before := c.hideEmbeddedSecrets(documents(p.Old))
-	after := c.hideEmbeddedSecrets(documents(p.New))
+	before := c.hideSecrets(documents(p.Old))
+	after := c.hideSecrets(documents(p.New))
 	was := map[object.Key]render.Document{}
 	for _, d := range before {
 		was[d.Object.Key()] = d

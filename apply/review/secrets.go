@@ -1,7 +1,6 @@
 package review
 
 import (
-	"bytes"
 	"slices"
 
 	"github.com/writ-dev/writ/apply/secret"
@@ -9,40 +8,34 @@ import (
 	"github.com/writ-dev/writ/render"
 )
 
-// hideEmbeddedSecrets replaces the values of the Secrets inside other documents, such as a
-// chart's extra objects, and of those that have a wrong API group.
-func (c *comparison) hideEmbeddedSecrets(all []render.Document) []render.Document {
-	all = slices.Clone(all)
-	for i, d := range all {
-		if secret.Is(d.Object.Key()) || !bytes.Contains(d.Object.JSON(), []byte(`"kind":"Secret"`)) {
-			continue
+// listSecretValues covers all pairs, because a chart's Secret and the entry point that has
+// its values may be in different ones.
+func listSecretValues(pairs []Pair) (values []string) {
+	for _, p := range pairs {
+		for _, d := range slices.Concat(documents(p.Old), documents(p.New)) {
+			values = append(values, secret.ListValues(d.Object)...)
 		}
-
-		tree := d.Object.Tree()
-		c.hideSecrets(tree)
-		all[i].Object, _ = object.FromTree(tree) // its identity is unchanged
 	}
-	return all
+	return values
 }
 
-func (c *comparison) hideSecrets(value any) {
-	switch v := value.(type) {
-	case []any:
-		for _, item := range v {
-			c.hideSecrets(item)
-		}
-	case map[string]any:
-		if v["kind"] != secret.Kind {
-			for _, member := range v {
-				c.hideSecrets(member)
+// hideSecrets replaces, in the documents that are no Secrets, the values of the Secrets
+// that they embed and the known values of other Secrets.
+func (c *comparison) hideSecrets(all []render.Document) []render.Document {
+	all = slices.Clone(all)
+	for i, d := range all {
+		if tree, embedded := secret.FindSecrets(d.Object); len(embedded) > 0 && !secret.Is(d.Object.Key()) {
+			for _, s := range embedded {
+				for _, name := range []string{"data", "stringData"} {
+					if s[name] != nil {
+						s[name] = c.sealer.Value("."+name, s[name])
+					}
+				}
 			}
-			return
+			d.Object, _ = object.FromTree(tree) // its identity is unchanged
 		}
 
-		for _, name := range []string{"data", "stringData"} {
-			if v[name] != nil {
-				v[name] = c.sealer.Value("."+name, v[name])
-			}
-		}
+		all[i].Object = c.mask.Object(d.Object)
 	}
+	return all
 }

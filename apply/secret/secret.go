@@ -132,12 +132,20 @@ func Fold(tree map[string]any) map[string]any {
 func Values(tree map[string]any, into map[string]bool) {
 	data, _ := Fold(tree)["data"].(map[string]any)
 	for _, v := range data {
-		text, _ := v.(string)
-		clear, err := base64.StdEncoding.DecodeString(text)
-		if value := strings.TrimSpace(string(clear)); err == nil && value != "" {
+		if value := decode(v); value != "" {
 			into[value] = true
 		}
 	}
+}
+
+// decode returns a value of a Secret's data without blanks around, or "" if it is malformed.
+func decode(value any) string {
+	text, _ := value.(string)
+	decoded, err := base64.StdEncoding.DecodeString(text)
+	if err != nil {
+		return ""
+	}
+	return strings.TrimSpace(string(decoded))
 }
 
 // Blank reports whether a Secret has keys and none of their values, as a

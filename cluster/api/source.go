@@ -61,6 +61,10 @@ type Source struct {
 	Status SourceStatus `json:"status,omitempty,omitzero"`
 }
 
+// ErasedInput is what sync leaves of the value of a secret input in a Source's spec. It applies no
+// commit while an input has this value.
+const ErasedInput = "(secret)"
+
 // SourceSpec defines what to sync, how often, and which changes require approval.
 type SourceSpec struct {
 	// Repo is the URL of the Git repository: https, ssh, or file if the server allows

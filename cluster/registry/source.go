@@ -13,8 +13,8 @@ import (
 )
 
 // recordSourceAuthor makes the user who writes the spec of a Source its author, and
-// requires that they may impersonate its ServiceAccount. Suspending and resuming
-// do not count, because they cannot change what is applied.
+// requires that they may impersonate its ServiceAccount. Suspending, resuming and
+// erasing an input do not count, because they cannot change what is applied.
 //
 // It confines every Source but those that an earlier version has stored without a ServiceAccount.
 func (t *tx) recordSourceAuthor(k api.Kind, next, live object.Object, tree map[string]any) error {
@@ -22,6 +22,13 @@ func (t *tx) recordSourceAuthor(k api.Kind, next, live object.Object, tree map[s
 	var was map[string]any
 	if !live.IsZero() {
 		was = child(live.Tree(), "spec")
+		inputs, _ := spec["inputs"].(map[string]any)
+		for name, value := range inputs {
+			if value == api.ErasedInput {
+				child(was, "inputs")[name] = value
+			}
+		}
+
 		if copyField(spec, was, "suspend"); reflect.DeepEqual(spec, was) {
 			return nil
 		}

@@ -31,6 +31,7 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check/policy"
+	"github.com/writ-dev/writ/render/internal/workload"
 	"github.com/writ-dev/writ/render/schema"
 )
 
@@ -338,9 +339,11 @@ func locateProblem(origin render.Origin, p api.Problem) diag.Position {
 }
 
 func diagnosticAt(k object.Key, pos diag.Position, p api.Problem) diag.Diagnostic {
-	return diag.Diagnostic{
-		Code: p.Code, Pos: pos, Object: k.String(), Path: p.Path, Message: p.Message, Hint: p.Hint,
+	d := diag.Diagnostic{Code: p.Code, Pos: pos, Object: k.String(), Path: p.Path, Message: p.Message, Hint: p.Hint}
+	if p.Code == workload.CodeObjectAsText {
+		d.Cause = diag.NoEffect
 	}
+	return d
 }
 
 func finding(s Severity, k object.Key, origin render.Origin, p api.Problem) Finding {

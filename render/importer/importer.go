@@ -86,7 +86,9 @@ func Import(ctx context.Context, o Options) (*Result, error) {
 		return nil, err
 	}
 	im.noteCarriageReturns(files)
-	im.ignoreSecrets(files)
+	if err := im.ignoreSecrets(files); err != nil {
+		return nil, err
+	}
 	if im.Files, err = writeFiles(o.Dir, files); err != nil {
 		return nil, err
 	}
@@ -99,8 +101,9 @@ func Import(ctx context.Context, o Options) (*Result, error) {
 	return &im.Result, nil
 }
 
-// ignoreSecrets adds a .gitignore for the files that hold secrets in plain text.
-func (im *importer) ignoreSecrets(files map[string][]byte) {
+// ignoreSecrets adds a .gitignore for the files that hold secrets in plain text, and fails if
+// Git tracks one of them.
+func (im *importer) ignoreSecrets(files map[string][]byte) error {
 	var names []string
 	if files[source.SecretFile] != nil {
 		names = append(names, source.SecretFile)
@@ -116,6 +119,7 @@ func (im *importer) ignoreSecrets(files map[string][]byte) {
 	if len(names) > 0 {
 		files[".gitignore"] = []byte("/" + strings.Join(names, "\n/") + "\n")
 	}
+	return render.RefuseTracked(im.Dir, names)
 }
 
 // convertManifests returns a project that renders the same documents.

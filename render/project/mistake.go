@@ -25,14 +25,13 @@ func (l *loader) findMistakes(r *Result) (mistakes diag.List) {
 	}
 
 	_, warnings := l.findUnusedInputs(r)
-	warnings = l.dropIgnored(warnings)
 	for _, p := range r.Programs {
 		if !isFollowed(p) && r.findRole(p.Target) == Deployable {
-			warnings = append(warnings, p.Bundle.Warnings...)
+			warnings = slices.Concat(warnings, p.Bundle.Warnings, check.FindObjectTexts(p.Bundle.Documents))
 		}
 	}
 
-	for _, d := range diag.Deduplicate(warnings) {
+	for _, d := range diag.Deduplicate(l.dropIgnored(warnings)) {
 		if l.isMistake(d) {
 			d.Notes = append(slices.Clip(d.Notes), l.explainIgnoring(d))
 			mistakes = append(mistakes, d)

@@ -1,12 +1,14 @@
 package workload
 
 import (
+	"bytes"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 )
 
 var (
@@ -23,6 +25,18 @@ var (
 	enclosingJSON = regexp.MustCompile(`(":\s*\[?|\},)\s*$`)
 	nonWord       = regexp.MustCompile(`\W`)
 )
+
+// FindObjectTexts returns the warnings of Check that have the code CodeObjectAsText.
+func FindObjectTexts(o object.Object) (found []api.Problem) {
+	if !bytes.Contains(o.JSON(), []byte(`\":`)) {
+		return nil
+	}
+
+	for _, c := range listContainers(o) {
+		found = append(found, checkObjectTexts(c)...)
+	}
+	return found
+}
 
 // checkObjectTexts warns of objects that a program has converted to text by accident, as
 // Jsonnet does when it adds an object to a string.

@@ -301,16 +301,7 @@ func (a *app) addSource(ctx context.Context, s *api.Source, update *gitops.Updat
 	}
 
 	err = a.reportSync(ctx, c.Direct, stored, f)
-	if err == nil {
-		return nil
-	}
-
-	switch isReverted, revertErr := gitops.RevertSecretInput(ctx, c.Direct, s, update); {
-	case revertErr != nil:
-		return fmt.Errorf("remove the secret input from source %s/%s: %w", s.Namespace, s.Name, revertErr)
-	case isReverted:
-		a.ui.Step("note", "this change of source %s/%s is undone; viewers could read the input meanwhile, so replace its value", s.Namespace, s.Name)
-	default:
+	if err != nil {
 		a.ui.Step("note", "source %s/%s is stored and keeps trying; correct it with --update, or delete it with 'writ sync remove'", s.Namespace, s.Name)
 	}
 	return err

@@ -112,7 +112,6 @@ func CreateSource(ctx context.Context, c *client.Client, s *api.Source, update *
 	}
 
 	return EditSource(ctx, c, s.Namespace, s.Name, func(existing *api.Source) (err error) {
-		update.previous = new(existing.Spec)
 		if existing.Spec, err = update.merge(existing.Spec, s.Spec); err != nil {
 			return err
 		}

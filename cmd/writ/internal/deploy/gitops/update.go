@@ -1,19 +1,15 @@
 package gitops
 
 import (
-	"context"
 	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
-	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/writ-dev/writ/apply/gitsync"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 )
 
@@ -32,8 +28,6 @@ var settingFields = map[string]string{
 type Update struct {
 	// unset has the paths of the spec's fields to remove.
 	unset [][]string
-	// previous is the spec that CreateSource has changed, or nil if it has created the Source.
-	previous *api.SourceSpec
 }
 
 // ParseUpdate reads the settings to remove: names of flags, or input=NAME for one input.
@@ -77,27 +71,4 @@ func (u *Update) merge(stored, given api.SourceSpec) (merged api.SourceSpec, err
 		merged.Verify = nil
 	}
 	return merged, err
-}
-
-// RevertSecretInput takes back what CreateSource has done with given and update, if the sync
-// has found a secret among the inputs. It reports whether it has.
-func RevertSecretInput(ctx context.Context, c *client.Client, given *api.Source, update *Update) (bool, error) {
-	namespace, name := given.Namespace, given.Name
-	s, err := GetSource(ctx, c, namespace, name)
-	if err != nil || len(given.Spec.Inputs) == 0 {
-		return false, nil // the wait for the sync has reported the error
-	}
-	rendered := meta.FindStatusCondition(s.Status.Conditions, api.SourceRendered)
-	if rendered == nil || rendered.Reason != gitsync.SecretInput || isSyncPending(s) {
-		return false, nil
-	}
-
-	if update == nil || update.previous == nil {
-		return true, c.Delete(ctx, api.SourceKind.Key(namespace, name), string(s.UID))
-	}
-	_, err = EditSource(ctx, c, namespace, name, func(s *api.Source) error {
-		s.Spec = *update.previous
-		return nil
-	})
-	return true, err
 }

@@ -35,7 +35,7 @@ func WriteRendered(ctx context.Context, ui *terminal.Printer, result *project.Re
 		}
 		ui.Step("rendered", "%s: %d files, %d changed, %d removed  %.19s", dir, w.Files, w.Changed, w.Removed, r.Digest)
 		if w.Secrets > 0 {
-			ui.Step("note", "Git ignores the rendered Secrets in %s; to commit them, encrypt them and use 'git add --force'", dir)
+			ui.Step("note", "Git ignores the rendered Secrets in %s; to commit them, encrypt their sources with SOPS", dir)
 		}
 	}
 	if every {
