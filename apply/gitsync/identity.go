@@ -1,7 +1,6 @@
 package gitsync
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,9 +9,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -41,53 +38,6 @@ func (l *Loop) connectAs(ctx context.Context, own api.Client, s *api.Source) (ap
 		return nil, fmt.Errorf("this controller cannot impersonate %q", user.Username)
 	}
 	return l.o.Impersonate(ctx, *user)
-}
-
-// confinePlan refuses a plan that leaves the namespaces of a confined Source. The first plan
-// fixes the release's namespace, so that no later commit can choose another.
-func confinePlan(s *api.Source, plan *apply.Plan, documents []render.Document) error {
-	if !s.Status.Confined || s.Spec.ServiceAccountName != "" {
-		return nil
-	}
-
-	refuse := func(k object.Key, problem string) error {
-		return fmt.Errorf("%s %s; to allow that, bind the roles that it needs to a ServiceAccount in namespace %s, "+
-			"and run 'writ sync add %s %s -n %[3]s --update --service-account NAME'", k, problem, s.Namespace, s.Name, s.Spec.Repo)
-	}
-	home := cmp.Or(s.Status.ReleaseNamespace, plan.Namespace)
-	own := slices.Compact([]string{s.Namespace, home})
-
-	keys := append([]object.Key{api.ReleaseKind.Key(plan.Namespace, plan.Release)}, plan.DeleteHooks...)
-	for _, o := range plan.Objects {
-		keys = append(keys, o.Key)
-		if o.Action == apply.Update && isNamespace(o.Key) && slices.ContainsFunc(o.Changes, changesPodSecurity) {
-			return refuse(o.Key, "would get another Pod Security level")
-		}
-	}
-	for _, k := range keys {
-		isOwn := slices.Contains(own, k.Namespace) || isNamespace(k) && slices.Contains(own, k.Name)
-		if !isOwn {
-			return refuse(k, "is outside the Source's namespaces ("+strings.Join(own, ", ")+")")
-		}
-	}
-
-	for _, d := range documents {
-		if !api.SourceKind.Is(d.Object) {
-			continue
-		}
-		if nested, err := api.Decode[api.Source](d.Object); err != nil || nested.Spec.ServiceAccountName == "" {
-			return refuse(d.Object.Key(), "names no ServiceAccount, so it could sync to any namespace")
-		}
-	}
-
-	s.Status.ReleaseNamespace = home
-	return nil
-}
-
-func isNamespace(k object.Key) bool { return k == api.Namespace.Key("", k.Name) }
-
-func changesPodSecurity(c apply.FieldChange) bool {
-	return strings.Contains(c.Path, "pod-security.kubernetes.io/")
 }
 
 // findFallbackNamespace returns the namespace for a project that names none, or ""

@@ -227,7 +227,7 @@ func (p *pass) compute(ctx context.Context) (*apply.Plan, error) {
 		return nil, err
 	}
 
-	if err := confinePlan(p.source, plan, p.rendering.Documents); err != nil {
+	if err := p.confine(ctx, plan); err != nil {
 		return nil, err
 	}
 	return plan, nil
