@@ -41,17 +41,16 @@ func Separate(documents []render.Document, isFromHistory bool) (Separation, erro
 	for _, d := range documents {
 		k := d.Object.Key()
 		spec, err := Parse(d.Object)
+		if err != nil && !isFromHistory { // an earlier version may have stored the revision
+			errs = append(errs, diag.Diagnostic{Code: "HOOK", Pos: d.Origin.Field(".metadata.annotations"), Object: k.String(), Message: err.Error()})
+		}
 		if reason := explainSkip(d.Object, spec, isFromHistory); reason != "" {
 			s.Unapplied = append(s.Unapplied, k)
 			s.Warnings = append(s.Warnings, k.String()+" is skipped: "+reason)
 			continue
 		}
-
 		if spec.Unsupported != "" {
 			s.Warnings = append(s.Warnings, k.String()+": "+spec.Unsupported)
-		}
-		if err != nil {
-			errs = append(errs, diag.Diagnostic{Code: "HOOK", Pos: d.Origin.Field(".metadata.annotations"), Object: k.String(), Message: err.Error()})
 		}
 
 		if spec.Runs() {

@@ -8,6 +8,7 @@ package hook
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/cluster/api"
@@ -29,16 +30,27 @@ const (
 
 // IsDisposable reports whether an object may be deleted and recreated for each run.
 func IsDisposable(o object.Object) bool {
-	return !api.Namespace.Is(o) && !api.Definition.Is(o) && protect.DescribeDataLoss(o.Key()) == ""
+	if api.Namespace.Is(o) || api.Definition.Is(o) {
+		return false
+	}
+	return protect.DescribeDataLoss(o.Key()) == "" || protect.AllowsReplace(o)
 }
 
-// Parse is annotation.ParseHook, but a hook that may hold data does not run.
+// Parse is annotation.ParseHook, but a hook that may hold data does not run. It is an ordinary
+// object if it belongs to the installation, and otherwise an error.
 func Parse(doc object.Object) (annotation.Hook, error) {
 	h, err := annotation.ParseHook(doc)
-	if h.Runs() && !IsDisposable(doc) {
-		return annotation.Hook{Unsupported: fmt.Sprintf("a hook is recreated for each run, and a %s may hold data (%s)", doc.Kind(), h.Written)}, nil
+	switch {
+	case !h.Runs() || IsDisposable(doc):
+		return h, err
+	case slices.Contains(h.Before, annotation.Install):
+		return annotation.Hook{Prerequisite: true}, nil
+	case slices.Contains(h.After, annotation.Install):
+		return annotation.Hook{}, nil
 	}
-	return h, err
+
+	problem := fmt.Sprintf("a hook is recreated for each run, and a %s may hold data (%s)", doc.Kind(), h.Written)
+	return annotation.Hook{Unsupported: problem}, fmt.Errorf("%s; remove the annotation, or add %s: allow", problem, api.AnnotationReplace)
 }
 
 // hasPods reports whether a hook is a Job or a Pod. Only these kinds run to completion.
