@@ -200,7 +200,7 @@ func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 	if b, err = kinds.place(ctx, b, o.Namespace, o.Target); err != nil {
 		return nil, err
 	}
-	if o.Rollback == 0 && o.repairs == 0 { // a revision is restored as it was
+	if !o.restores() { // a revision is restored as it was
 		if b, err = b.WithDefaults(); err != nil {
 			return nil, err
 		}

@@ -81,7 +81,7 @@ func (p *Plan) checkConsent(o CommitOptions) error {
 
 // findUnprotected returns the release's next settings. Only a project changes them.
 func (p *planner) findUnprotected() render.Unprotected {
-	if p.options.Rollback > 0 || p.options.Forget || p.options.repairs > 0 {
+	if p.options.Forget || p.options.restores() {
 		return record.ReadUnprotected(p.release.Object)
 	}
 	return p.given.Unprotected

@@ -62,6 +62,10 @@ func expandPath(k api.Kind, tree map[string]any, prefix string, steps []pathexpr
 // planIgnoredFields sets it.Ignored, and gives those fields their live values.
 func (p *planner) planIgnoredFields(ctx context.Context, it *item) error {
 	patterns := annotation.ListIgnoredPaths(it.doc)
+	if p.keepsServerImage(it) {
+		patterns = append(patterns, ".spec.template.spec.containers[*].image", ".spec.template.spec.initContainers[*].image")
+		p.warnOnce(it.Key.String() + " keeps its image, because an earlier one may be unable to open its data; to change it, apply the sources")
+	}
 	for _, rule := range p.options.IgnoreFields {
 		if rule.matches(it.Key) {
 			patterns = append(patterns, rule.Paths...)

@@ -95,8 +95,7 @@ func (p *planner) refuses(f need.Finding) bool {
 		return false
 	}
 
-	restores := p.options.Rollback > 0 || p.options.repairs > 0
-	return !restores || slices.ContainsFunc(p.items, func(it *item) bool { return it.Key == f.Key && it.Action != Unchanged })
+	return !p.options.restores() || slices.ContainsFunc(p.items, func(it *item) bool { return it.Key == f.Key && it.Action != Unchanged })
 }
 
 func (p *planner) describeUnmetNeed(f need.Finding) diag.Diagnostic {

@@ -16,7 +16,7 @@ import (
 // findRenamed returns the release that r continues under a new name if b is applied, or nil.
 // isAllowed reports whether the plan may take over its objects.
 func findRenamed(ctx context.Context, c api.Client, r *record.Release, b *render.Bundle, o Options) (_ *record.Holder, isAllowed bool, _ error) {
-	if o.Forget || o.Rollback > 0 || o.repairs > 0 {
+	if o.Forget || o.restores() {
 		return nil, false, nil
 	}
 

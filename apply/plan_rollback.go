@@ -6,10 +6,16 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/workload"
 	"github.com/writ-dev/writ/apply/secret"
+	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 )
+
+// restores reports whether the documents come from the release's history.
+func (o Options) restores() bool { return o.Rollback > 0 || o.repairs > 0 }
 
 // skipLostSecrets leaves out the Secrets that a rollback cannot restore, because
 // history has no values and the cluster no longer has them either.
@@ -26,6 +32,24 @@ func (p *planner) skipLostSecrets() {
 		}
 		return "the value of " + some(lost) + " cannot be restored, because history keeps no Secret values; pods that need it will not start until you apply that revision's sources [APPLY005]"
 	})
+}
+
+// keepsServerImage reports whether restored documents would change the image of a running
+// instance whose data has a version. On Kubernetes, the history lacks the class, which alone
+// says what can open that data.
+func (p *planner) keepsServerImage(it *item) bool {
+	if !p.options.restores() || it.live.IsZero() || !lower.IsOfInstance(it.doc) || !access.IsRolledOut(it.live) {
+		return false
+	}
+
+	hasVersion := func(k object.Key) bool {
+		claim := p.live.objects[k]
+		return !claim.IsZero() && claim.Meta().Annotations[api.AnnotationDataVersion] != ""
+	}
+	listImages := func(o object.Object) []string {
+		return reference.Node{Value: o.Tree()}.Texts("spec.template.spec.containers.image")
+	}
+	return slices.ContainsFunc(workload.ListClaims(it.live), hasVersion) && !slices.Equal(listImages(it.doc), listImages(it.live))
 }
 
 // fillSecret gives a Secret from history the values that the live one has.

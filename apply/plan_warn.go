@@ -10,8 +10,7 @@ import (
 // recordNotes records the stated facts, the protections and the origin for the next plan. A plan that
 // restores documents keeps the notes of the last apply.
 func (p *planner) recordNotes(plan *Plan) (err error) {
-	restores := p.options.Rollback > 0 || p.options.repairs > 0
-	if plan.Record != nil && !restores {
+	if plan.Record != nil && !p.options.restores() {
 		plan.Record.Object, err = record.AddNotes(plan.Record.Object, p.facts.Stated, p.findUnprotected(), p.findOrigin())
 	}
 	return err

@@ -93,7 +93,7 @@ func (c *imageChoice) guardData(objects []object.Object, getLive GetterFunc) []a
 
 	// Only a server that has become ready shows that the data has its format.
 	running := ""
-	if c.field.Live != "" && isRolledOut(c.field.LiveObject) {
+	if c.field.Live != "" && IsRolledOut(c.field.LiveObject) {
 		running = c.findFormat(c.field.Live)
 	}
 
@@ -148,8 +148,8 @@ func (c *imageChoice) rejectImage(wanted, stored string) []api.Problem {
 	return problems
 }
 
-// isRolledOut reports whether a Deployment or StatefulSet has a ready pod, and only pods of its current template.
-func isRolledOut(workload object.Object) bool {
+// IsRolledOut reports whether a Deployment or StatefulSet has a ready pod, and only pods of its current template.
+func IsRolledOut(workload object.Object) bool {
 	var status appsv1.StatefulSetStatus // a Deployment has the same counts
 	if err := object.Decode(workload.MemberJSON("status"), &status); err != nil {
 		return false
