@@ -220,3 +220,36 @@ func TestReplOnTerminal(t *testing.T) {
 	}
 	again.ends(0, workers)
 }
+
+// TestRiskQuestion accepts a risk only with a yes to its own question.
+func TestRiskQuestion(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	env := []string{"NO_COLOR=1", "KUBECONFIG=" + harness.StartWritServer(t)}
+	writeProject := func(name string) {
+		harness.WriteFile(t, filepath.Join(dir, "writ.yaml"), "name: app\n")
+		harness.WriteFile(t, filepath.Join(dir, "a.yaml"), "{apiVersion: v1, kind: Secret, metadata: {name: keys}, immutable: true, stringData: {"+name+": x}}\n")
+	}
+
+	writeProject("old")
+	start(t, dir, env, "apply", "--yes").ends(0, nil)
+	writeProject("new")
+
+	c := start(t, dir, env, "apply", "--yes")
+	c.expect("run: writ apply --yes --accept delete:secret/keys")
+	c.ends(1, nil)
+
+	c = start(t, dir, env, "apply")
+	c.expect("accept the risk delete:secret/keys?")
+	c.send("n\r")
+	c.ends(1, nil)
+	start(t, dir, env, "plan", "--exit-code").ends(3, nil)
+
+	c = start(t, dir, env, "apply")
+	c.expect("accept the risk delete:secret/keys?")
+	c.send("y\r")
+	c.expect("apply this plan")
+	c.send("y\r")
+	c.ends(0, nil)
+	start(t, dir, env, "plan", "--exit-code").ends(0, nil)
+}

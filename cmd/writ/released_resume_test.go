@@ -45,10 +45,10 @@ func TestReleasedApplies(t *testing.T) {
 	testscript.Run(t, releasedScripts(t, env, applyScripts...))
 }
 
-// TestKubeReleasedResume runs the scripts of TestReleasedResume and TestReleasedApplies on
-// Kubernetes. The dumps have what kube-apiserver stored for the scripts' namespaces and the
-// DNS Service with --storage-media-type=application/json. They omit Events, and the canaries'
-// pods, which would end the hold after being ready for a year.
+// TestKubeReleasedResume runs the scripts of TestReleasedResume and TestReleasedApplies, and the
+// unchanged projects, on Kubernetes. The dumps have what kube-apiserver stored for the scripts'
+// namespaces and the DNS Service with --storage-media-type=application/json. They omit Events, and
+// the canaries' pods, which would end the hold after being ready for a year.
 func TestKubeReleasedResume(t *testing.T) {
 	testenv.RequireSuite(t, "kube")
 	bin := testenv.RequireInstalled(t, "control-plane")
@@ -57,10 +57,11 @@ func TestKubeReleasedResume(t *testing.T) {
 	kubeconfig := harness.StartBareKubernetes(t, bin)
 	harness.LoadEtcd(t, kubeconfig, "testdata/released/9bdf54c-etcd.jsonl")
 	harness.LoadEtcd(t, kubeconfig, "testdata/released/558b6727-etcd.jsonl")
+	harness.LoadEtcd(t, kubeconfig, "testdata/released/156237c7-etcd.jsonl")
 	harness.StartControllerManager(t, bin, kubeconfig)
 
 	env := map[string]string{"KUBECONFIG": kubeconfig, "TARGET": "kube"}
-	testscript.Run(t, releasedScripts(t, env, slices.Concat(resumeScripts, applyScripts)...))
+	testscript.Run(t, releasedScripts(t, env, slices.Concat(resumeScripts, applyScripts, []string{"unchanged"})...))
 }
 
 // simulatePods stands in for a node. Until the script ends, it moves the pending pods
