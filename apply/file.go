@@ -80,49 +80,26 @@ func Decode(text []byte) (p *Plan, checksum string, err error) {
 	case f.Checksum != sum(f.Plan):
 		return bad("the plan was changed after it was made: its checksum is "+sum(f.Plan)+", not "+f.Checksum, "plan again; a plan cannot be edited")
 	}
-
-	stored, err := readPlan(f.Plan)
-	if err != nil {
+	if p, err = readPlan(f.Plan); err != nil {
 		return bad("not a plan of this version: "+strings.TrimPrefix(err.Error(), "json: "), "plan again with this version")
 	}
-
-	p = stored.Plan
 	if p.Release == "" || p.Digest == "" || p.Namespace == "" {
 		return bad("not a plan: it names no release", make)
 	}
 	return p, f.Checksum, nil
 }
 
-// storedPlan is a Plan with the field that only the files of release 156237c7 have.
-type storedPlan struct {
-	*Plan
-	RepeatedWarnings json.RawMessage `json:"repeatedWarnings"`
-}
-
-func readPlan(body []byte) (storedPlan, error) {
+func readPlan(body []byte) (*Plan, error) {
 	d := json.NewDecoder(bytes.NewReader(body))
 	d.UseNumber()
 	d.DisallowUnknownFields()
-	p := storedPlan{Plan: &Plan{fromFile: true}}
-	if err := d.Decode(&p); err != nil {
+	p := &Plan{fromFile: true}
+	if err := d.Decode(p); err != nil {
 		return p, err
 	}
 
 	p.markAdoptions()
 	return p, nil
-}
-
-// encode returns the bytes that the checksum covers, in which repeatedWarnings follows warnings.
-func (p storedPlan) encode() ([]byte, error) {
-	body, err := json.Marshal(p.Plan)
-	if err != nil || p.RepeatedWarnings == nil {
-		return body, err
-	}
-
-	warnings, _ := json.Marshal(p.Warnings) // strings always encode
-	repeated, err := json.Marshal(p.RepeatedWarnings)
-	field := fmt.Appendf(nil, `"warnings":%s`, warnings)
-	return bytes.Replace(body, field, fmt.Appendf(nil, `%s,"repeatedWarnings":%s`, field, repeated), 1), err
 }
 
 // restored is Plan as Encode wrote it, where another program has only changed white
@@ -140,7 +117,7 @@ func (f file) restored() json.RawMessage {
 	if err != nil {
 		return f.Plan
 	}
-	body, err := p.encode()
+	body, err := json.Marshal(p)
 	if err != nil {
 		return f.Plan
 	}

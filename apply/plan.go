@@ -147,6 +147,8 @@ type Plan struct {
 	Images []Image `json:"images,omitempty"`
 	// Warnings holds messages for the plan's reviewer. They do not prevent an apply.
 	Warnings []string `json:"warnings,omitempty"`
+	// RepeatedWarnings is set only in the plan files of earlier versions, and has no effect.
+	RepeatedWarnings []string `json:"repeatedWarnings,omitempty"`
 	// Held is the number of objects in the release before the plan is applied.
 	Held int `json:"held,omitempty"`
 	// ProtectsData reports whether deleting data or leaving it behind needs consent. It is false

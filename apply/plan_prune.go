@@ -77,6 +77,9 @@ func (p *planner) prune(ctx context.Context) error {
 		}
 		it := &item{kind: kind, live: live, retainedFor: i.RetainedFor}
 		it.Key, it.Action, it.Why = k, Delete, "no longer in the documents"
+		if p.options.Forget {
+			it.Why = "its release is deleted"
+		}
 		it.LeftBy = p.findFormerOwner(live)
 		if it.LeftBy != "" {
 			it.Why = "has the old selector of Deployment " + it.LeftBy
@@ -125,6 +128,8 @@ func (p *planner) exemptFromDeletion(ctx context.Context, it *item, entry api.In
 			return err
 		}
 	}
+
+	isKeptData := protect.OutlivesDocument(it.live) && !p.options.PruneClaims
 	switch {
 	case order.IsCopy(it.live):
 		it.Why = "keeps the access of old pods"
@@ -146,11 +151,13 @@ func (p *planner) exemptFromDeletion(ctx context.Context, it *item, entry api.In
 		it.Why = "holds the data of the old provider; it stays in the cluster"
 	case p.options.Orphan && (it.LeftBy == "" || p.options.Forget) || slices.Contains(p.options.orphan, it.Key):
 		it.Action, it.Why = Orphan, "orphaned; it stays in the cluster"
-	case protect.OutlivesDocument(it.live) && !p.options.PruneClaims:
-		it.Action, it.Why, it.NoWait = Keep, "is no longer in the documents, and is kept with its data", true
-		if p.options.Forget {
-			it.Action, it.Why = Orphan, "stays in the cluster with its data"
-		}
+	case isKeptData && p.options.Forget:
+		it.Action = Orphan
+		it.Why = "stays in the cluster with its data"
+	case isKeptData:
+		it.Action = Keep
+		it.Why = "is no longer in the documents, and is kept with its data"
+		it.NoWait = true
 	case retainedFor > 0:
 		it.Action, it.RetainedFor = Keep, retainedFor
 		it.Why = fmt.Sprintf("was renamed, and is kept for rollbacks while revision %d is in the history", retainedFor)

@@ -59,7 +59,7 @@ func (p *planner) resolveIdentity(ctx context.Context) error {
 
 const siblingHint = "give each environment its own namespace in writ.yaml, or its own cluster"
 
-// isSibling reports whether a release is that of another environment which the project lists.
+// isSibling reports whether a release belongs to another environment of the project.
 func (p *planner) isSibling(h *record.Holder) bool {
 	return slices.Contains(p.given.Siblings, h.Object.Name())
 }

@@ -92,7 +92,7 @@ func (p *Plan) findRisks() (risks []Risk) {
 		})
 	}
 
-	// Whoever deletes a release has named it, and expects it to stop serving.
+	// The user has named the release to delete, and expects it to stop serving.
 	if p.isDeletion {
 		return risks
 	}

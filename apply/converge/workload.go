@@ -29,7 +29,7 @@ func deployment(o object.Object, v View) (Status, error) {
 	case s.UpdatedReplicas < want:
 		moving = count(s.UpdatedReplicas, want, "of the new version exist")
 	case s.Replicas > s.UpdatedReplicas && s.AvailableReplicas < s.Replicas && s.AvailableReplicas <= s.Replicas-s.UpdatedReplicas:
-		moving = fmt.Sprintf("the new pods are not ready, so %d pods of the old version are left", s.Replicas-s.UpdatedReplicas)
+		moving = "the new pods are not ready, so the old version still runs"
 	case s.Replicas > s.UpdatedReplicas:
 		moving = fmt.Sprintf("%d pods of the old version are left", s.Replicas-s.UpdatedReplicas)
 	case s.AvailableReplicas < want:

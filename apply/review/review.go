@@ -265,7 +265,7 @@ type comparison struct {
 	immutable risk.ImmutableFields
 	// compiled says that the current environment was compiled for Kubernetes.
 	compiled bool
-	// isRelease is that of the current Pair.
+	// isRelease is Pair.IsRelease for the current environment.
 	isRelease bool
 	generated lower.PolicySummary
 }

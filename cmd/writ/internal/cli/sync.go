@@ -108,7 +108,6 @@ func (o *sourceOptions) register(cmd *cobra.Command) {
 	f.BoolVar(&o.keepRemoved, "orphan", false, "orphan objects removed from the configuration instead of pruning them")
 	f.BoolVar(&o.spec.Adopt, "adopt", false, "adopt existing objects")
 	f.Int32Var(&o.maxDeletes, "max-deletes", -1, "require approval to prune or replace more objects than this")
-	aliasFlag(cmd, "max-deletes", "allow-deletes")
 	f.BoolVar(&o.approve, "approve-access", false, "require approval for changes that open network access")
 	f.StringVar(&o.spec.RollbackAfter, "rollback-after", "", "restore the last ready revision if a commit fails or is not ready within this time, such as 10m")
 	f.BoolVar(&o.reportDrift, "report-drift", false, "report drift instead of correcting it")

@@ -19,7 +19,7 @@ type File struct {
 	Data []byte
 	// Mode has the permissions, and fs.ModeDir or fs.ModeSymlink.
 	Mode fs.FileMode
-	// IsSecret marks a copied file whose name is that of credentials, such as .env.
+	// IsSecret marks a copied file that is named like a credentials file, such as .env.
 	IsSecret bool
 }
 

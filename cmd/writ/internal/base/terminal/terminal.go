@@ -28,7 +28,7 @@ type Printer struct {
 	Out, Err io.Writer
 	// Color and ErrColor enable colors on Out and Err. Live allows redrawing on Err.
 	Color, ErrColor, Live bool
-	// Arguments are those of the command, for messages that tell the user to repeat it.
+	// Arguments holds the command line, for messages that tell the user to repeat it.
 	Arguments []string
 
 	mu           sync.Mutex // guards the fields below, and Err while programs are evaluated

@@ -157,7 +157,7 @@ func (m *Mark) observe(ctx context.Context, c *deploy.Cluster, expected holdings
 	return found, nil
 }
 
-// isAutomatic reports whether Writ or a controller has created an object, whoever has edited it.
+// isAutomatic reports whether Writ or a controller has created an object. It ignores later edits with kubectl.
 func isAutomatic(o object.Object) bool {
 	creators := slices.DeleteFunc(listManagers(o), func(manager string) bool {
 		return slices.Contains([]string{"kubectl-annotate", "kubectl-edit", "kubectl-label", "kubectl-patch"}, manager)

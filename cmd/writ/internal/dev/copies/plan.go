@@ -64,7 +64,7 @@ func (c *Copy) plan(ctx context.Context, o apply.Options, m *Mark) (*deploy.Chan
 	}
 	createsNamespace := m == nil && !c.IsGuest
 
-	// A schedule that was resumed by hand stays so.
+	// An apply does not suspend a schedule that the user has resumed.
 	for _, k := range isolate.ScheduledKinds {
 		o.IgnoreFields = append(o.IgnoreFields, apply.IgnoreRule{Group: k.Group, Kind: k.Kind, Paths: []string{".spec.suspend"}})
 	}
