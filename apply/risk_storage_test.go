@@ -60,7 +60,7 @@ func editStoringApps(r *rand.Rand, apps []storingApp, serial int) []storingApp {
 	}
 
 	i := r.IntN(len(apps))
-	switch a := &apps[i]; r.IntN(7) {
+	switch a := &apps[i]; r.IntN(8) {
 	case 0:
 		return slices.Delete(apps, i, i+1)
 	case 1:
@@ -69,7 +69,7 @@ func editStoringApps(r *rand.Rand, apps []storingApp, serial int) []storingApp {
 		a.claim = "c" + fresh
 	case 3:
 		a.shard = fresh
-	case 4:
+	case 4, 5:
 		a.storage = chooseStorage()
 	default:
 		a.image = "app:" + fresh
@@ -82,7 +82,7 @@ func TestStorageEdits(t *testing.T) {
 	t.Parallel()
 	var moves, harmless int
 
-	for seed := range uint64(6) {
+	for seed := range uint64(10) {
 		w := newWorld(t)
 		r := rand.New(rand.NewPCG(seed, 1))
 		var apps []storingApp
