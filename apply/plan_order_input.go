@@ -6,10 +6,13 @@ import (
 	"context"
 	"slices"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 )
 
 // buildOrderInput describes items for package order. checksOverlap also reads what decides
@@ -34,6 +37,7 @@ func (p *planner) buildOrderInput(ctx context.Context, items []*item, checksOver
 		}
 	}
 
+	in.MissingServices = p.listMissingBackends(ctx, in.Changes)
 	if in.IsKubernetes && p.given != nil {
 		for doc := range documentsOf(p.given) {
 			if api.DependencyKind.Is(doc) {
@@ -42,6 +46,33 @@ func (p *planner) buildOrderInput(ctx context.Context, items []*item, checksOver
 		}
 	}
 	return in, nil
+}
+
+// listMissingBackends returns the Services that written routes name, and that neither the
+// cluster nor the plan has.
+func (p *planner) listMissingBackends(ctx context.Context, changes []order.Change) (missing []object.Key) {
+	isPlanned := map[object.Key]bool{}
+	for _, c := range changes {
+		isPlanned[c.Key] = true
+	}
+	for _, o := range p.provisioned {
+		isPlanned[o.Key()] = true
+	}
+
+	for _, c := range changes {
+		if !c.IsWritten {
+			continue
+		}
+		for _, backend := range reference.ListRouteBackends(c.Desired) {
+			if isPlanned[backend.Target] || backend.IsOfController() {
+				continue
+			}
+			if _, err := p.client.Get(ctx, backend.Target); apierrors.IsNotFound(err) { // any other error leaves it unknown
+				missing = append(missing, backend.Target)
+			}
+		}
+	}
+	return missing
 }
 
 // listSurroundingKinds returns what must be read in the namespace of a change.

@@ -141,6 +141,12 @@ func ListRouteHosts(o object.Object) []string {
 	return Node{Value: o.Tree()}.Texts(field[0] + "." + field[1])
 }
 
+// IsOfController reports whether a backend names a part of its controller's own configuration,
+// and no object: NAME@PROVIDER for Traefik, or an action of AWS.
+func (r Reference) IsOfController() bool {
+	return strings.Contains(r.Target.Name, "@") || r.Port == "use-annotation"
+}
+
 // ListRouteBackends returns the Services to which an ingress controller or a load balancer
 // connects because of o. An empty Port means all ports. With TargetPort, a number is a port
 // of the pods.

@@ -147,6 +147,10 @@ func (f *form) selectPorts(names []api.PortName) []corev1.ServicePort {
 	return access.SelectPorts(f.Service, names)
 }
 
+func (c call) hasSameTarget(other call) bool {
+	return c.service == other.service && slices.Equal(c.ports, other.ports)
+}
+
 // isByName reports whether a route follows its port to another number.
 func (c call) isByName() bool {
 	if len(c.ports) == 0 || findTemplate(c.caller.Live) != nil {

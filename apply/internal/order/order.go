@@ -60,6 +60,8 @@ type Input struct {
 	// Surroundings are live objects that need not be in the release: Services, claims,
 	// ResourceQuotas, LimitRanges, and the pods of the workloads for which [IsRolling] holds.
 	Surroundings []object.Object
+	// MissingServices are backends of routes that are known to exist neither now nor after the apply.
+	MissingServices []object.Key
 	// Declarations are the Dependencies that do not become objects of the cluster.
 	Declarations []object.Object
 	// Hooks are the documents of the hooks that run before the apply.

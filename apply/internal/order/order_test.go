@@ -420,3 +420,38 @@ func TestInterruptionNamesItsDependents(t *testing.T) {
 		t.Errorf("the interruptions differ (-want +got):\n%s", diff)
 	}
 }
+
+func TestEditThatEndsRequests(t *testing.T) {
+	const route = "{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: entry}, spec: {rules: [{host: a.test, http: {paths: [" +
+		"{path: /, backend: {service: {name: web, port: {number: 80}}}}]}}]}}"
+	service := strings.Replace(formatService("web", 80), "targetPort: http", "targetPort: 8080", 1)
+	live := strings.Join([]string{formatDeployment("web", "v1"), service, route}, "\n")
+
+	for name, c := range map[string]struct {
+		edits   []string
+		subject string
+	}{
+		"other target":           {[]string{"targetPort: 8080", "targetPort: 8081"}, "Service"},
+		"other container port":   {[]string{"containerPort: 8080", "containerPort: 8081"}, "Service"},
+		"no workload":            {[]string{formatDeployment("web", "v1") + "\n", ""}, "Service"},
+		"missing backend":        {[]string{"service: {name: web", "service: {name: wbe"}, "Ingress"},
+		"missing port":           {[]string{"number: 80", "number: 8080"}, "Ingress"},
+		"renamed, missing port":  {[]string{"number: 80", "number: 8080", "name: entry", "name: front"}, "Ingress"},
+		"port by its name":       {[]string{"number: 80", "name: http"}, ""},
+		"another's backend":      {[]string{"service: {name: web", "service: {name: shared"}, ""},
+		"no declared port":       {[]string{"ports: [{name: http, containerPort: 8080}], ", ""}, ""},
+		"another, missing route": {[]string{"rules: [", "rules: [{host: b.test, http: {paths: [{backend: {service: {name: wbe}}}]}}, "}, ""},
+	} {
+		desired := strings.NewReplacer(c.edits...).Replace(live)
+		in := buildInput(t, strings.Split(live, "\n"), strings.Split(desired, "\n"))
+		in.MissingServices = []object.Key{{Kind: "Service", Namespace: "shop", Name: "wbe"}}
+
+		var subjects []string
+		for _, i := range compute(t, in).Interruptions {
+			subjects = append(subjects, i.Key.Kind)
+		}
+		if got := strings.Join(subjects, ", "); got != c.subject {
+			t.Errorf("%s: it interrupts %q, want %q", name, got, c.subject)
+		}
+	}
+}

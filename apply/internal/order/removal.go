@@ -16,6 +16,14 @@ func (g *graph) findRemovals() {
 		}
 		if n.IsWritten {
 			g.findRemovedHosts(n)
+			g.findDeadBackends(n)
+		}
+	}
+
+	for _, s := range g.serviceList {
+		stays := func(v *version) bool { return !v.workload.isDeleted() }
+		if !s.isDeleted() && len(g.listProviders(s.final)) == 0 && !slices.ContainsFunc(g.listReady(s.live), stays) {
+			g.findEmptied(s)
 		}
 	}
 
@@ -60,6 +68,42 @@ func (g *graph) findRemovedHosts(route *node) {
 			Hint: "keep each old host until its clients have moved",
 		}, nil)
 	}
+}
+
+// findDeadBackends reports a route that takes requests from a backend that answers, and has a new
+// backend that does not exist.
+func (g *graph) findDeadBackends(route *node) {
+	for _, c := range route.nextCalls {
+		problem := g.explainDeadBackend(c)
+		if problem == "" || !reference.IsRoute(route.Key) || slices.ContainsFunc(route.liveCalls, c.hasSameTarget) {
+			continue
+		}
+
+		hosts := reference.ListRouteHosts(route.Desired)
+		losesRequests := func(old *node) bool {
+			isDropped := func(c call) bool { return g.isAnswered(c) && !slices.ContainsFunc(old.nextCalls, c.hasSameTarget) }
+			return reference.IsRoute(old.Key) && mayShareHost(hosts, reference.ListRouteHosts(old.Live)) && slices.ContainsFunc(old.liveCalls, isDropped)
+		}
+		if slices.ContainsFunc(g.nodes, losesRequests) {
+			g.addInterruption(Interruption{
+				Key: route.Key, Reason: ReasonRemoved, Hosts: hosts,
+				Why: "its requests go to " + problem, Hint: "correct the backend, or create it first",
+			}, nil)
+		}
+	}
+}
+
+// explainDeadBackend describes the target of a desired call if that is known not to exist, or returns "".
+func (g *graph) explainDeadBackend(c call) string {
+	if slices.Contains(g.MissingServices, c.service) {
+		return c.service.String() + ", which does not exist"
+	}
+
+	f := g.findService(c).final
+	if f != nil && f.Spec.ExternalName == "" && len(c.ports) > 0 && len(f.selectPorts(c.ports)) == 0 {
+		return fmt.Sprintf("%s, which has no port %s", c.service, c.ports[0])
+	}
+	return ""
 }
 
 // coversHost reports whether any of patterns, which may begin with "*.", matches a host.

@@ -197,12 +197,16 @@ func (s *service) isServedBy(v *version, port corev1.ServicePort) bool {
 }
 
 func (v *version) declaresPort(target intstr.IntOrString) bool {
-	isTarget := func(port corev1.ContainerPort) bool {
+	return slices.ContainsFunc(v.listPorts(), func(port corev1.ContainerPort) bool {
 		return target == intstr.FromInt32(port.ContainerPort) || target == intstr.FromString(port.Name)
-	}
-	return slices.ContainsFunc(slices.Concat(v.spec.InitContainers, v.spec.Containers), func(c corev1.Container) bool {
-		return slices.ContainsFunc(c.Ports, isTarget)
 	})
+}
+
+func (v *version) listPorts() (ports []corev1.ContainerPort) {
+	for _, c := range slices.Concat(v.spec.InitContainers, v.spec.Containers) {
+		ports = append(ports, c.Ports...)
+	}
+	return ports
 }
 
 // isForDiscovery reports whether the pods of a workload may need f to find each other before

@@ -121,10 +121,7 @@ func (g *graph) keepBackend(s *service, workload *node, served []*version) {
 		g.buildBridge(s, served)
 	case workload.wantsPods() && staysBehind:
 	case workload.wantsPods() && !workload.rolls():
-	case workload.isDeleted():
-		if !s.isDeleted() && len(g.listProviders(s.final)) == 0 {
-			g.findEmptied(s)
-		}
+	case workload.isDeleted(): // see findRemovals
 	default:
 		g.holdBackend(s, workload)
 	}

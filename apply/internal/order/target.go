@@ -77,21 +77,24 @@ func (g *graph) findTargetConflicts(s *service, port corev1.ServicePort) {
 	}
 }
 
-// findLostTarget reports a port that answers now, and keeps a target name that no desired pod has.
+// findLostTarget reports a port that answers now, and whose final target no desired pod has.
 func (g *graph) findLostTarget(s *service, port corev1.ServicePort) {
 	final, stays := s.final.findPort(port)
 	target := findTarget(final)
 	providers := g.listProviders(s.final)
-	if !stays || target.Type != intstr.String || len(providers) == 0 {
+	if !stays || len(providers) == 0 {
 		return
 	}
 
-	answersNow := slices.ContainsFunc(g.listReady(s.live), func(v *version) bool { return s.isServedBy(v, port) })
-	if answersNow && !slices.ContainsFunc(providers, func(n *node) bool { return s.isServedBy(n.next, final) }) {
+	// A container need not declare a number, so only pods that declare their ports can lack one.
+	isName := target.Type == intstr.String
+	answersNow := func(v *version) bool { return v.declaresPort(findTarget(port)) || isName && s.isServedBy(v, port) }
+	mayAnswer := func(n *node) bool { return n.next.declaresPort(target) || !isName && len(n.next.listPorts()) == 0 }
+	if slices.ContainsFunc(g.listReady(s.live), answersNow) && !slices.ContainsFunc(providers, mayAnswer) {
 		g.addInterruption(Interruption{
 			Key: s.Key, Reason: ReasonRemoved,
-			Why:  fmt.Sprintf("its port %d is left without pods, because %s has no port named %s", port.Port, providers[0].Key, target.String()),
-			Hint: "give the pods and the targetPort the same name",
+			Why:  fmt.Sprintf("its port %d is left without pods, because %s declares no port %s", port.Port, providers[0].Key, target.String()),
+			Hint: "let the targetPort name a port of the containers",
 		}, g.listPortCalls(s, port))
 	}
 }
@@ -121,5 +124,5 @@ func (s *service) adviseTarget(port corev1.ServicePort) string {
 	case findTarget(port).Type == intstr.String:
 		return `while the name changes, use the port's number as the targetPort; the library's apps do that with compat: targetPort: "target"`
 	}
-	return "use a targetPort name that both versions have"
+	return "give the port a name in an earlier apply, and use that name as the targetPort"
 }

@@ -62,8 +62,7 @@ func (x *Index) listLinks(d *document) []link {
 }
 
 func (x *Index) followReference(d *document, r reference.Reference) []link {
-	// NAME@PROVIDER is in Traefik's own configuration; use-annotation is an action of AWS.
-	isNoObject := strings.Contains(r.Target.Name, "@") || r.Target.Kind == "TraefikService" || r.Port == "use-annotation"
+	isNoObject := r.IsOfController() || r.Target.Kind == "TraefikService"
 	if isNoObject || content.IsVariable(r.Target.Name) || content.IsVariable(r.Target.Namespace) || isPreinstalled(r.Target) {
 		return nil
 	}
