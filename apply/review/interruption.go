@@ -38,7 +38,7 @@ func (r *Review) formatInterruptions() (lines []string) {
 // predictOrder assumes that the old documents are running and ready. It returns no changes if it
 // cannot predict them.
 func (c *comparison) predictOrder(p Pair) (_ []order.Change, interruptions []apply.Interruption) {
-	if !p.PredictInterruptions || p.Old == nil || p.New == nil || p.BaseError != nil {
+	if !p.PredictInterruptions || p.IsSecondInstallation || p.Old == nil || p.New == nil || p.BaseError != nil {
 		return nil, nil
 	}
 

@@ -57,6 +57,8 @@ type Pair struct {
 	// then has its [Environment.Risks]. Another tool may delete what Writ would keep.
 	IsRelease bool
 	Namespace string
+	// IsSecondInstallation says that New is a release in another namespace, which leaves Old running.
+	IsSecondInstallation bool
 
 	// oldEnvironment is the name in the base, if the environment is renamed.
 	oldEnvironment string
@@ -265,8 +267,8 @@ type comparison struct {
 	immutable risk.ImmutableFields
 	// compiled says that the current environment was compiled for Kubernetes.
 	compiled bool
-	// isRelease is Pair.IsRelease for the current environment.
-	isRelease bool
+	// pair is the current environment.
+	pair      Pair
 	generated lower.PolicySummary
 }
 
@@ -292,7 +294,7 @@ func dropMalformed(b *render.Bundle) *render.Bundle {
 
 func (c *comparison) environment(p Pair) error {
 	e := Environment{Name: p.Environment, Documents: len(documents(p.New))}
-	c.isRelease = p.IsRelease
+	c.pair = p
 	c.immutable = risk.ImmutableFields{CRDs: listCRDs(p)}
 	switch {
 	case p.BaseError != nil:

@@ -114,7 +114,9 @@ func (c *comparison) recordRisks(g *Group, old, new object.Object) {
 	case new.IsZero() && keep != "":
 		add(Orphaned, "leaves the release but is kept in the cluster ("+keep+")")
 		return
-	case new.IsZero() && c.isRelease && protect.OutlivesDocument(old):
+	case new.IsZero() && c.pair.IsSecondInstallation && o.Key.Namespace != "":
+		add(Orphaned, "stays in the old release, because namespace "+c.pair.Namespace+" gets a second one")
+	case new.IsZero() && c.pair.IsRelease && protect.OutlivesDocument(old):
 		add(Orphaned, "is no longer in the documents, and is kept with its data")
 	case new.IsZero():
 		add(Deletion, appendDataLoss("is deleted", o.Key))

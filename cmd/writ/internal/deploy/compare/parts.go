@@ -201,7 +201,8 @@ func (c *comparison) newPair(key project.Part, p *part, target string) review.Pa
 	isFollowed := slices.ContainsFunc(p.before, func(b project.Build) bool { return !b.EntryPoint.IsZero() })
 	hasProject := slices.ContainsFunc(p.before, func(b project.Build) bool { return b.Target.GetsDefaults })
 	pair.Namespace = findNamespace(c.next.result, key.Environment)
-	pair.IsRelease = hasProject && !isFollowed && pair.Namespace == findNamespace(c.old.result, key.Environment)
+	pair.IsRelease = hasProject && !isFollowed
+	pair.IsSecondInstallation = pair.IsRelease && pair.Namespace != "" && pair.Namespace != findNamespace(c.old.result, key.Environment)
 	return pair
 }
 
