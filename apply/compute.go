@@ -66,6 +66,7 @@ type Options struct {
 	// Waiver accepts whole kinds of risk. A plan file does not keep it.
 	Waiver Waiver
 	// KeepData keeps every object with which the plan would delete data, as it keeps claims.
+	// It also keeps the size of a claim whose document asks for less.
 	KeepData bool
 	// PruneClaims deletes the claims and volumes that are no longer in the bundle, which
 	// are otherwise kept.

@@ -213,7 +213,12 @@ func (p *planner) describeCollision(live object.Object) (message, hint string) {
 	if message, hint = p.backend.explainCollision(live); message != "" {
 		return message, hint
 	}
-	return "already exists and is not part of this release" + madeBy(live), "pass --adopt to take it over, or rename or delete it"
+
+	hint = "pass --adopt to take it over, or rename or delete it"
+	if holdsVolume(live.Key()) {
+		hint = "to use its data, such as what 'writ delete' has kept, pass --adopt; to start empty, rename the new claim"
+	}
+	return "already exists and is not part of this release" + madeBy(live), hint
 }
 
 // madeBy says by whom an object was made, as far as it tells.

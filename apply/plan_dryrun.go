@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
@@ -64,7 +65,11 @@ func (p *planner) dryRun(ctx context.Context) error {
 }
 
 // isMoved reports whether a dry run failed because an object changed after it was read.
-func isMoved(err error) bool { return apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) }
+// A refusal with other causes may have that one too.
+func isMoved(err error) bool {
+	isConflict := func(c cause) bool { return c.code == string(metav1.StatusReasonConflict) }
+	return apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) || slices.ContainsFunc(causesOf(err), isConflict)
+}
 
 // buildTransaction returns the operations of the dry run. New documents come
 // with a draft of their record, so that size limits, quotas and missing rights

@@ -68,7 +68,7 @@ func listLarger(a, b object.Object) []volumeSize {
 // lowered them. An instance keeps its size even then, as on Writ's cluster.
 func (p *planner) keepGrownSizes(it *item) {
 	isLowered := it.previous.IsZero() || len(listLarger(it.previous, it.doc)) > 0
-	if isLowered && p.options.Rollback == 0 && !lower.IsOfInstance(it.doc) {
+	if isLowered && p.options.Rollback == 0 && !p.options.KeepData && !lower.IsOfInstance(it.doc) {
 		return
 	}
 

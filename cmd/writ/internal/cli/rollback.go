@@ -24,13 +24,16 @@ The default is the revision before the last apply, or the newest earlier revisio
 revision has failed. The rollback creates a new revision. History contains no Secret
 values, so they are left unchanged. Deleted Secrets are skipped and listed in the plan.
 Its interruptions need no consent, but its other risks do.
-With --env, RELEASE defaults to that environment's.`,
+RELEASE defaults to the release of --env, or of a project without environments.`,
 		Example: `  writ rollback shop
   writ rollback -e prod 41
   writ rollback shop 41 -n shop --out plan.json`,
 		ValidArgsFunction: a.completeFirstName(api.ReleaseKind),
 		Args:              cobra.MaximumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if only := a.cluster.FindOnlyRelease(); only != "" && len(args) == 0 {
+				args = []string{only}
+			}
 			if args, err = a.prependRelease(args, 2); err != nil {
 				return err
 			}

@@ -144,7 +144,7 @@ func (c *Cluster) computePlan(ctx context.Context, p *project.Project, b *render
 	return c.newChange(ctx, p, b, plan, err)
 }
 
-// readOrigin returns the repository of p or, if that is nil, of the project that --env refers to.
+// readOrigin returns the repository of p or, if that is nil, of the selected project.
 func (c *Cluster) readOrigin(ctx context.Context, p *project.Project) git.Origin {
 	if p = cmp.Or(p, c.selected); p == nil {
 		return git.Origin{}

@@ -34,7 +34,7 @@ type Cluster struct {
 	// Home is the namespace that writ.yaml gives the environment of --env. Only
 	// [Connector.Connect] sets it, and it may be empty.
 	Home string
-	// selected is the project of that environment.
+	// selected is the project of that environment, or the enclosing one that has the named release.
 	selected *project.Project
 
 	ui           *terminal.Printer

@@ -83,6 +83,17 @@ func (f Connector) ResolveRelease(args []string) (string, error) {
 	return name, nil
 }
 
+// FindOnlyRelease returns the release of an enclosing project without environments, or "".
+func (f Connector) FindOnlyRelease() string {
+	p, err := f.OpenProject()
+	if err != nil || !p.File.DescribesRelease || len(p.File.Environments)+len(f.Environments) > 0 {
+		return ""
+	}
+
+	name, _ := p.Release(render.Environment{})
+	return name
+}
+
 // Connect opens the cluster of the selected environment, or without one the cluster of the
 // flags. It sends no request.
 func (f Connector) Connect() (*Cluster, error) {
@@ -146,6 +157,9 @@ func (f Connector) findReleaseNamespace(ctx context.Context, c *Cluster, name st
 		for _, e := range append(slices.Clone(p.File.Environments), render.Environment{}) {
 			release, namespace := p.Release(e)
 			isNamed := release == name || (name == "" && len(p.File.Environments) == 0)
+			if isNamed {
+				c.selected = p
+			}
 			if isNamed && cmp.Or(e.Namespace, p.File.Namespace) != "" && !exists(c.Namespace, release) && exists(namespace, release) {
 				return namespace, nil
 			}

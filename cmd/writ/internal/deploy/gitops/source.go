@@ -103,7 +103,12 @@ func CreateSource(ctx context.Context, c *client.Client, s *api.Source, update *
 		if err := checkAccount(s.Spec); err != nil {
 			return nil, err
 		}
-		if _, err = c.Create(ctx, o); !apierrors.IsAlreadyExists(err) {
+
+		_, err = c.Create(ctx, o)
+		if apierrors.IsNotFound(err) {
+			return nil, diag.List{{Code: "SOURCE", Message: err.Error(), Hint: "run 'kubectl create namespace " + s.Namespace + "', or omit -n"}}
+		}
+		if !apierrors.IsAlreadyExists(err) {
 			return s, err
 		}
 	}
