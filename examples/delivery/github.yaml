@@ -17,7 +17,7 @@ env:
   STAGING: staging
   PRODUCTION: prod
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: 156237c795dd131596d1067e1588315848cae9ec
+  WRIT_VERSION: c30987931afbd0f84119424c6b1960e766d81cd6
 defaults:
   run: {shell: bash}
 jobs:

@@ -12,7 +12,7 @@
     CONFIG: config
     STAGING: staging
     PRODUCTION: prod
-    WRIT_VERSION: 156237c795dd131596d1067e1588315848cae9ec # a tag or commit
+    WRIT_VERSION: c30987931afbd0f84119424c6b1960e766d81cd6 # a tag or commit
     # The login for the registry of writ.yaml. The job's own token may push to the project's registry.
     REGISTRY: $CI_REGISTRY
     REGISTRY_USER: $CI_REGISTRY_USER

@@ -22,7 +22,7 @@ permissions:
 env:
   CONFIG: config
   # A tag or commit. Use the version that applies the project.
-  WRIT_VERSION: 156237c795dd131596d1067e1588315848cae9ec
+  WRIT_VERSION: c30987931afbd0f84119424c6b1960e766d81cd6
   PREVIEW_ENV: ${{ vars.PREVIEW_ENV }}
 # The runs of one pull request share its comment and its copy. With previews, a run is not
 # interrupted, and the newest one waits for it.

@@ -44,7 +44,7 @@ writ-review:
   image: golang:1.27
   variables: &variables
     CONFIG: config
-    WRIT_VERSION: 156237c795dd131596d1067e1588315848cae9ec # a tag or commit
+    WRIT_VERSION: c30987931afbd0f84119424c6b1960e766d81cd6 # a tag or commit
     GIT_DEPTH: "0"
     # For a project with submodules, add GIT_SUBMODULE_STRATEGY: recursive.
     # GitLab caches only paths below the project. List .writ-ci in a .dockerignore at its top.
