@@ -6,8 +6,6 @@ import (
 	"context"
 	"slices"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-
 	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
@@ -67,7 +65,7 @@ func (p *planner) listMissingBackends(ctx context.Context, changes []order.Chang
 			if isPlanned[backend.Target] || backend.IsOfController() {
 				continue
 			}
-			if _, err := p.client.Get(ctx, backend.Target); apierrors.IsNotFound(err) { // any other error leaves it unknown
+			if live, err := p.live.get(ctx, backend.Target); err == nil && live.IsZero() { // an error leaves it unknown
 				missing = append(missing, backend.Target)
 			}
 		}

@@ -187,10 +187,7 @@ func RefuseTracked(dir string, names []string) error {
 	}
 
 	// Git must run in a directory that exists, and that decides on the repository.
-	root, prefix := filepath.Clean(dir), ""
-	for _, err := os.Stat(root); err != nil && root != filepath.Dir(root); _, err = os.Stat(root) {
-		root, prefix = filepath.Dir(root), path.Join(filepath.Base(root), prefix)
-	}
+	root, prefix := atomicfile.SplitExisting(dir)
 
 	out, _ := exec.Command("git", "-C", root, "ls-files", "-z").Output() // there may be no repository, or no Git
 	tracked := strings.Split(string(out), "\x00")

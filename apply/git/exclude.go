@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+
+	"github.com/writ-dev/writ/cluster/atomicfile"
 )
 
 var patternSyntax = regexp.MustCompile(`[\\*?\[ ]`)
@@ -20,10 +22,7 @@ func Exclude(ctx context.Context, path string) error {
 		return err
 	}
 
-	dir := filepath.Dir(path)
-	for _, err := os.Stat(dir); err != nil && dir != filepath.Dir(dir); _, err = os.Stat(dir) {
-		dir = filepath.Dir(dir)
-	}
+	dir, _ := atomicfile.SplitExisting(filepath.Dir(path))
 	name, _ := filepath.Rel(dir, path) // both are absolute
 
 	prefix, err := runLocal(ctx, dir, nil, "rev-parse", "--show-prefix")

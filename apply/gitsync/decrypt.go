@@ -9,57 +9,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-
-	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/object"
 )
-
-// NewSecretInputError explains why a Source cannot have an input.
-func NewSecretInputError(name string) error {
-	return fmt.Errorf("input %s is secret, and viewers can read a Source's inputs; instead, commit the Secret encrypted with SOPS "+
-		"and pass --decryption-secret, or create it with 'kubectl create secret' and refer to it by name", name)
-}
-
-// checkInputs fails the pass if one of the Source's inputs is among secrets, and erases the values of
-// those. It also fails if one was erased before, so that no commit is applied without its input.
-func (p *pass) checkInputs(ctx context.Context, secrets []string) (ok bool) {
-	inputs := p.source.Spec.Inputs
-	for _, name := range slices.Sorted(maps.Keys(inputs)) {
-		if inputs[name] == api.ErasedInput || slices.Contains(secrets, name) && inputs[name] != "" {
-			err := p.eraseInputs(ctx, secrets)
-			note := fmt.Errorf("change the secret's value, and run 'writ sync add --update' with --unset input=%s", name)
-			p.fail(api.SourceRendered, reasonSecretInput, err != nil, errors.Join(NewSecretInputError(name), note, err))
-			return false
-		}
-	}
-	return true
-}
-
-// eraseInputs replaces the stored values of some inputs, and drops kubectl's copy of them.
-func (p *pass) eraseInputs(ctx context.Context, names []string) error {
-	if len(names) == 0 {
-		return nil
-	}
-
-	o, err := p.env.Client.Get(ctx, keyOf(p.source))
-	if err != nil {
-		return err
-	}
-
-	tree := o.Tree()
-	unstructured.RemoveNestedField(tree, "metadata", "annotations", corev1.LastAppliedConfigAnnotation)
-	for _, name := range names {
-		// The project's own inputs are not stored in the Source.
-		if value, _, _ := unstructured.NestedString(tree, "spec", "inputs", name); value != "" {
-			_ = unstructured.SetNestedField(tree, api.ErasedInput, "spec", "inputs", name) // the path exists
-		}
-	}
-
-	o, _ = object.FromTree(tree) // its identity is unchanged
-	_, err = p.env.Client.Update(ctx, o)
-	return err
-}
 
 // decryptRendering decrypts SOPS-encrypted Secrets with the Source's own keys. It never
 // uses the controller's, which would let any Source read another tenant's files.

@@ -19,7 +19,7 @@ var identifier = regexp.MustCompile(`(\.(apiVersion|kind|name|namespace|image)|N
 
 // Mask replaces known secret values where they occur outside Secrets. The zero Mask replaces nothing.
 type Mask struct {
-	// Unique are those of the values that no document has, so that they are no coincidence in a name.
+	// Unique lists the values that are also masked in identifiers, such as names and labels.
 	Unique []string
 
 	replacer *strings.Replacer

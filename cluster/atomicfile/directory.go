@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"runtime"
 	"syscall"
@@ -51,6 +52,20 @@ func MkdirAll(path string, o Options) error {
 		}
 	}
 	return err
+}
+
+// SplitExisting splits a path into its nearest ancestor that exists, which may be the path
+// itself, and the slash-separated rest.
+func SplitExisting(name string) (existing, rest string) {
+	existing = filepath.Clean(name)
+	for existing != filepath.Dir(existing) {
+		if _, err := os.Stat(existing); err == nil {
+			break
+		}
+		rest = path.Join(filepath.Base(existing), rest)
+		existing = filepath.Dir(existing)
+	}
+	return existing, rest
 }
 
 // Remove removes a file or an empty directory durably.

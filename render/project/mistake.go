@@ -27,7 +27,8 @@ func (l *loader) findMistakes(r *Result) (mistakes diag.List) {
 	_, warnings := l.findUnusedInputs(r)
 	for _, p := range r.Programs {
 		if !isFollowed(p) && r.findRole(p.Target) == Deployable {
-			warnings = slices.Concat(warnings, p.Bundle.Warnings, check.FindObjectTexts(p.Bundle.Documents))
+			warnings = append(warnings, p.Bundle.Warnings...)
+			warnings = append(warnings, check.FindObjectTexts(p.Bundle.Documents)...)
 		}
 	}
 

@@ -73,9 +73,13 @@ func (g *graph) findRemovedHosts(route *node) {
 // findDeadBackends reports a route that takes requests from a backend that answers, and has a new
 // backend that does not exist.
 func (g *graph) findDeadBackends(route *node) {
+	if !reference.IsRoute(route.Key) {
+		return
+	}
+
 	for _, c := range route.nextCalls {
 		problem := g.explainDeadBackend(c)
-		if problem == "" || !reference.IsRoute(route.Key) || slices.ContainsFunc(route.liveCalls, c.hasSameTarget) {
+		if problem == "" || slices.ContainsFunc(route.liveCalls, c.hasSameTarget) {
 			continue
 		}
 
