@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"path"
+	"regexp"
 	"slices"
 
 	"github.com/writ-dev/writ/lang/diag"
@@ -29,14 +30,15 @@ func IsBinary(data []byte) bool { return bytes.IndexByte(data, 0) >= 0 }
 
 func isCRLFText(data []byte) bool { return bytes.Contains(data, []byte("\r\n")) && !IsBinary(data) }
 
-// ListCRLFFiles returns the module's text files that were read and have CRLF, sorted.
+// ListCRLFFiles returns the module's files that were read and have CRLF, sorted. It leaves
+// out those whose line endings do not matter.
 func (r *Reader) ListCRLFFiles() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
 	var found []string
 	for name, f := range r.files {
-		if f.isCRLF && !IsLibrary(name) {
+		if f.isCRLF && !IsLibrary(name) && !ignoresLineEndings.MatchString(path.Base(name)) {
 			found = append(found, name)
 		}
 	}
@@ -45,8 +47,9 @@ func (r *Reader) ListCRLFFiles() []string {
 	return found
 }
 
-// parsedExtensions are those of files that programs rarely use as text.
-var parsedExtensions = []string{".cue", ".jsonnet", ".libsonnet", ".json", ".yaml", ".yml", ".toml", ".lock"}
+// ignoresLineEndings matches the names of sources, of data that is parsed wherever it goes,
+// and of what a chart has for its readers.
+var ignoresLineEndings = regexp.MustCompile(`\.(cue|jsonnet|libsonnet|json|ya?ml|toml|lock|env|tpl|gotmpl|md)$|^\.|^(Kustomization|LICENSE|NOTES\.txt|OWNERS)$`)
 
 // maxCRLFNotes keeps an error short in a clone whose files all have CRLF.
 const maxCRLFNotes = 3
@@ -61,7 +64,7 @@ func (r *Reader) NoteCRLFFiles(err error) error {
 
 	var notes []diag.Note
 	for _, name := range r.ListCRLFFiles() {
-		if len(notes) < maxCRLFNotes && !slices.Contains(parsedExtensions, path.Ext(name)) {
+		if len(notes) < maxCRLFNotes {
 			notes = append(notes, diag.Note{Pos: diag.Position{File: name}, Text: "this file has CRLF line endings, which may be the cause"})
 		}
 	}

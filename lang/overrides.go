@@ -65,9 +65,6 @@ type Overrides struct {
 	IgnoreMissingValues bool `json:"ignoreMissingValues,omitempty"`
 	// Release, unless nil, says how Flux packages and installs the chart.
 	Release *FluxRelease `json:"release,omitempty"`
-	// StubsDependencies renders a chart without the dependencies that are not downloaded,
-	// and without the templates that then fail. The output is only fit for checks.
-	StubsDependencies bool `json:"stubsDependencies,omitempty"`
 
 	// Unavailable are the paths that the controller fills from other repositories.
 	Unavailable []string `json:"unavailable,omitempty"`

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/writ-dev/writ/lang/diag"
 )
@@ -35,7 +34,6 @@ const (
 // for concurrent use.
 type Reader struct {
 	module, library fs.FS
-	overlay         map[string][]byte
 	shared          *Shared
 	parents         *sync.Map // the results of listParent
 
@@ -70,10 +68,13 @@ func NewReader(p Program) *Reader {
 	if p.Shared != nil && p.Shared.still != p.Still {
 		*p.Shared = Shared{still: p.Still}
 	}
+	if len(p.Overlay) > 0 {
+		p.FS, p.Shared = Edit(p.FS, p.Overlay), nil // other programs have other content under these names
+	}
+
 	return &Reader{
 		module:  p.FS,
 		library: p.Library,
-		overlay: p.Overlay,
 		shared:  p.Shared,
 		parents: &sync.Map{},
 		files:   map[string]file{},
@@ -120,15 +121,11 @@ func (r *Reader) ReadFile(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	var f file
-	if data, computed := r.overlay[name]; computed {
-		f = newFile(data, nil)
-	} else {
-		f = r.shared.file(name, fsys, inner)
-		if !errors.Is(f.err, fs.ErrNotExist) {
-			if err := r.checkCase(name); err != nil {
-				f = file{err: err}
-			}
+
+	f := r.shared.file(name, fsys, inner)
+	if !errors.Is(f.err, fs.ErrNotExist) {
+		if err := r.checkCase(name); err != nil {
+			f = file{err: err}
 		}
 	}
 	if r.total+len(f.data) > MaxTotalSize {
@@ -195,7 +192,7 @@ func (r *Reader) readWholeDir(name string) ([]fs.DirEntry, error) {
 }
 
 func readListing(fsys fs.FS, name string) listing {
-	entries, err := readDir(fsys, name, -1)
+	entries, err := readDir(fsys, name)
 	return listing{entries, WrapOutside(err)}
 }
 
@@ -203,14 +200,19 @@ func readListing(fsys fs.FS, name string) listing {
 // entries say when they are asked for their Info is not for an os.Root. It omits
 // AppleDouble files.
 func ReadDir(fsys fs.FS, name string) ([]fs.DirEntry, error) {
-	entries, err := readDir(fsys, name, -1)
+	entries, err := readDir(fsys, name)
 	return omitAppleDouble(entries), err
 }
 
-// readDir lists n entries at most, unless that is negative.
-func readDir(fsys fs.FS, name string, n int) ([]fs.DirEntry, error) {
-	if still, ok := fsys.(*StillFS); ok {
-		return still.readDir(name, n)
+// maxNames bounds a directory.
+const maxNames = 1_000_000
+
+// readDir includes AppleDouble files.
+func readDir(fsys fs.FS, name string) ([]fs.DirEntry, error) {
+	if v, ok := fsys.(*View); ok && v.frozen != nil {
+		return v.readFrozenDir(name)
+	} else if ok {
+		return readDir(v.base, name)
 	}
 
 	f, err := fsys.Open(name)
@@ -223,7 +225,7 @@ func readDir(fsys fs.FS, name string, n int) ([]fs.DirEntry, error) {
 		return fs.ReadDir(fsys, name)
 	}
 	defer dir.Close()
-	entries, err := dir.ReadDir(n)
+	entries, err := dir.ReadDir(maxNames)
 	if errors.Is(err, io.EOF) { // there is none
 		err = nil
 	}
@@ -267,9 +269,6 @@ func (r *Reader) Stat(name string) (fs.FileInfo, error) {
 	if err != nil {
 		return nil, err
 	}
-	if data, ok := r.overlay[name]; ok {
-		return overlaid{path.Base(name), int64(len(data))}, nil
-	}
 	return r.shared.stat(name, func() (fs.FileInfo, error) {
 		info, err := fs.Stat(fsys, inner)
 		if err != nil {
@@ -278,19 +277,6 @@ func (r *Reader) Stat(name string) (fs.FileInfo, error) {
 		return info, r.checkCase(name)
 	})
 }
-
-// overlaid describes a file of a Program's Overlay.
-type overlaid struct {
-	name string
-	size int64
-}
-
-func (o overlaid) Name() string     { return o.name }
-func (o overlaid) Size() int64      { return o.size }
-func (overlaid) Mode() fs.FileMode  { return 0o444 }
-func (overlaid) ModTime() time.Time { return time.Time{} }
-func (overlaid) IsDir() bool        { return false }
-func (overlaid) Sys() any           { return nil }
 
 // Reads is what was read so far, as Result.Reads demands.
 func (r *Reader) Reads() []Read {

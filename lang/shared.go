@@ -150,13 +150,10 @@ func withExtension(entries []fs.DirEntry, ext string) []string {
 	return found
 }
 
-// maxNames bounds a directory.
-const maxNames = 1_000_000
-
 // readNames lists the files in a directory whose names end in ext. A link counts as one
 // wherever it leads: what a directory lists depends on nothing outside of it.
 func readNames(fsys fs.FS, dir, ext string) ([]string, error) {
-	entries, err := readDir(fsys, dir, maxNames)
+	entries, err := readDir(fsys, dir)
 	if err != nil {
 		return nil, err
 	}

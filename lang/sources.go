@@ -71,8 +71,8 @@ func ReadSourceFile(name string) ([]byte, error) {
 // ReadSource reads a regular file of no more than MaxFileSize. Errors are
 // *fs.PathError, and ErrOutside for a link that leaves fsys.
 func ReadSource(fsys fs.FS, name string) ([]byte, error) {
-	if still, ok := fsys.(*StillFS); ok {
-		return still.readSource(name)
+	if v, ok := fsys.(*View); ok && v.frozen != nil {
+		return v.readFrozenSource(name)
 	}
 
 	// Looked at before it is opened: to open a pipe takes until somebody writes to it.

@@ -26,7 +26,7 @@ func (r *Reader) RecordTool(name, identity string) {
 // of the files they read, so only known tools are run.
 func digestTool(file string) string {
 	name := strings.TrimPrefix(file, toolPrefix)
-	if name != "helm" && name != "kustomize" {
+	if name != "helm" {
 		return ""
 	}
 	c, err := command.Open(context.Background(), name)

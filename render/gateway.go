@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"github.com/writ-dev/writ/render/internal/tagged"
+
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -24,17 +25,15 @@ type Gateway struct {
 
 const hintKeepIngress = "set ingress.class to keep an Ingress"
 
-func (r *projectReader) readGateway(n *yaml.Node, at string) Gateway {
-	text := r.text(n, at)
+func parseGateway(text string) (any, error) {
 	parts := strings.Split(text, "/")
 	isInvalid := func(name string) bool { return len(validation.IsDNS1123Subdomain(name)) > 0 }
 	if len(parts) < 2 || len(parts) > 3 || slices.ContainsFunc(parts, isInvalid) {
-		r.fail(nodePos(n), at, fmt.Sprintf("%q does not name a Gateway", text), "write NAMESPACE/NAME or NAMESPACE/NAME/LISTENER")
-		return Gateway{}
+		return nil, tagged.Errorf("%q does not name a Gateway", text).WithHint("write NAMESPACE/NAME or NAMESPACE/NAME/LISTENER")
 	}
 
 	parts = append(parts, "")
-	return Gateway{Namespace: parts[0], Name: parts[1], Listener: parts[2]}
+	return Gateway{Namespace: parts[0], Name: parts[1], Listener: parts[2]}, nil
 }
 
 // WithGateway returns a copy in which the option ingress of the library's apps is an HTTPRoute

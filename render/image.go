@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"github.com/writ-dev/writ/render/internal/tagged"
 )
 
 // DockerfileBuild says how an image is built from a Dockerfile.
@@ -52,89 +52,21 @@ func (p *Project) ImageArch(e Environment) string {
 	return strings.TrimPrefix(cmp.Or(e.Platform, p.Platform), "linux/")
 }
 
-func (r *projectReader) readPlatform(n *yaml.Node, at string) string {
-	platform := r.readNonEmpty(n, at)
-	if platform == "" {
-		return ""
-	}
-	if _, err := ParsePlatform(platform); err != nil {
-		r.fail(nodePos(n), at, err.Error(), "write one platform, such as linux/arm64")
-	}
-	return platform
-}
+// convertImage accepts a context above the project. The build checks where it leads.
+func convertImage(f imageEntry) (Image, error) {
+	image := Image{Name: f.Name, Go: f.Go, Pos: f.Pos}
 
-func (r *projectReader) readImage(name string, n *yaml.Node) {
-	at := ".images." + name
-	if !projectName.MatchString(name) {
-		r.fail(nodePos(n), at, "an image name must consist of lower-case letters, digits and '-'", "")
-		return
+	switch isDockerfile := f.Context+f.Dockerfile+f.Target != "" || f.Args != nil; {
+	case !isDockerfile && f.Go == "":
+		return image, tagged.Errorf("has no build source").WithHint("add context: with the directory of a Dockerfile, or go: with that of a Go main package")
+	case !isDockerfile:
+		return image, nil
+	case f.Go != "":
+		return image, tagged.Errorf("has both go and the settings of a Dockerfile").WithHint("remove go, or remove context, dockerfile, target and args")
+	case f.Context == "":
+		return image, tagged.Errorf("has no build context").WithHint("add context: with the directory whose files the Dockerfile copies")
 	}
 
-	image := Image{Name: name, Pos: nodePos(n)}
-	var build DockerfileBuild
-	errorsBefore := len(r.errs)
-	r.fields(n, at, []string{"go", "context", "dockerfile", "target", "args"}, func(key string, v *yaml.Node) {
-		switch key {
-		case "go":
-			image.Go = r.path(v, at+".go")
-			return
-		case "context":
-			build.Context = r.readContext(v, at+".context")
-		case "dockerfile":
-			build.File = r.readNonEmpty(v, at+".dockerfile")
-		case "target":
-			build.Target = r.readNonEmpty(v, at+".target")
-		case "args":
-			build.Args = r.readBuildArgs(v, at+".args")
-		}
-		image.Dockerfile = &build
-	})
-
-	if len(r.errs) == errorsBefore {
-		r.checkImageSource(image, at)
-	}
-	r.p.Images = append(r.p.Images, image)
-}
-
-func (r *projectReader) readBuildArgs(n *yaml.Node, at string) map[string]string {
-	args := map[string]string{}
-	r.fields(n, at, nil, func(name string, v *yaml.Node) {
-		if name == "" || strings.ContainsAny(name, "= \t\n") {
-			r.fail(nodePos(v), at, fmt.Sprintf("invalid argument name %q", name), "write NAME: VALUE, with the name of an ARG of the Dockerfile")
-		}
-		args[name] = r.text(v, at+"."+name)
-	})
-	return args
-}
-
-func (r *projectReader) checkImageSource(image Image, at string) {
-	build := image.Dockerfile
-	switch {
-	case build == nil && image.Go == "":
-		r.fail(image.Pos, at, "has no build source", "add context: with the directory of a Dockerfile, or go: with that of a Go main package")
-	case build == nil:
-	case image.Go != "":
-		r.fail(image.Pos, at, "has both go and the settings of a Dockerfile", "remove go, or remove context, dockerfile, target and args")
-	case build.Context == "":
-		r.fail(image.Pos, at, "has no build context", "add context: with the directory whose files the Dockerfile copies")
-	case !isRelativePath(build.File):
-		r.fail(image.Pos, at+".dockerfile", fmt.Sprintf("%q is not a relative path", build.File), "write it relative to the context, with / between directories")
-	}
-}
-
-// readContext accepts a path above the project. The build checks where it leads.
-func (r *projectReader) readContext(n *yaml.Node, at string) string {
-	context := r.text(n, at)
-	if context == "" {
-		return ""
-	}
-	if !isRelativePath(context) {
-		r.fail(nodePos(n), at, fmt.Sprintf("%q is not a relative path", context), "write it relative to "+ProjectFile+", with / between directories")
-		return ""
-	}
-	return path.Clean(context)
-}
-
-func isRelativePath(name string) bool {
-	return !path.IsAbs(name) && filepath.VolumeName(name) == "" && !strings.Contains(name, `\`)
+	image.Dockerfile = &DockerfileBuild{Context: path.Clean(f.Context), File: f.Dockerfile, Target: f.Target, Args: f.Args}
+	return image, nil
 }

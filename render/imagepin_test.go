@@ -51,7 +51,7 @@ func TestImagePinsErrors(t *testing.T) {
 		{valid + "---\n" + valid, "exactly one document"},
 		{valid[:len(valid)-20], "writ.pins:9:14: .images.web.sources: must be sha256:"},
 		{valid + "  web: {}\n", "is given twice"},
-		{valid + "  api: {}\n", ".images.api: has no ref"},
+		{valid + "  api: {}\n", ".images.api: ref is required"},
 		{strings.Replace(valid, "@"+testDigest, ":latest", 1), ".images.web.ref: must be NAME@sha256:"},
 		{strings.Replace(valid, testPin.Commit, "--help", 1), "must be the full ID of a Git commit"},
 		{strings.Replace(valid, "v1", "v2\nmore: 1", 1), `is "writ.dev/pins/v2", not writ.dev/pins/v1`},

@@ -1,11 +1,9 @@
 package render
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -15,11 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
-	source "github.com/writ-dev/writ/lang/yaml"
 )
 
 // ProjectFile is the name of the optional project file in a configuration
@@ -168,7 +163,10 @@ type Environment struct {
 }
 
 // Protection says which risks of a plan need consent. A nil field is not set.
-type Protection struct{ Data, Availability *bool }
+type Protection struct {
+	Data         *bool `yaml:"protectData" doc:"With false, deleting data or leaving it behind needs no consent."`
+	Availability *bool `yaml:"protectAvailability" doc:"With false, an interruption needs no consent."`
+}
 
 // Unprotected says which risks of a plan need no consent. With the zero value, all need it.
 type Unprotected struct {
@@ -187,9 +185,9 @@ func (p *Project) FindUnprotected(e Environment) Unprotected {
 
 // Limits bound one evaluation; zero means the default of the evaluator.
 type Limits struct {
-	Time   time.Duration
-	Memory int64 // bytes
-	Stack  int   // calls inside calls
+	Time   time.Duration `yaml:"time" is:"duration" doc:"The CPU time, such as 30s."`
+	Memory int64         `yaml:"memory" is:"size" doc:"The memory, in bytes or such as 1GiB."`
+	Stack  int           `yaml:"stack" is:"depth" doc:"The number of calls inside calls."`
 }
 
 // Image is an image to build: a Go main package in the directory Go, relative
@@ -308,41 +306,6 @@ func (b Boundary) LoadProjectIn(module, dir string) (*Project, error) {
 	return p, nil
 }
 
-// ParseProject reads the text of a project file. Name is empty when the text
-// gives none.
-func ParseProject(data []byte) (*Project, error) {
-	p := &Project{Entry: "."}
-	if len(data) > maxProject {
-		return nil, diag.Errorf(diag.Position{File: ProjectFile}, "PROJECT", "is larger than %d bytes", maxProject)
-	}
-	dec := yaml.NewDecoder(bytes.NewReader(data))
-	var doc yaml.Node
-	if err := dec.Decode(&doc); errors.Is(err, io.EOF) {
-		return p, nil
-	} else if err != nil {
-		return nil, syntaxError(data, err)
-	}
-	var second yaml.Node
-	if err := dec.Decode(&second); err == nil {
-		return nil, diag.Errorf(nodePos(&second), "PROJECT", "a project file must contain exactly one document")
-	} else if !errors.Is(err, io.EOF) {
-		return nil, syntaxError(data, err)
-	}
-	r := projectReader{p: p, data: data}
-	r.read(doc.Content[0])
-	r.whole()
-	if err := r.errs.Err(); err != nil {
-		return nil, err
-	}
-
-	hasPrograms := len(p.Units)+len(p.Environments)+len(p.Images) > 0 || p.Entry != "."
-	p.DescribesRelease = hasPrograms || (p.Repository == nil && (p.Name != "" || p.Namespace != "" || r.namesEntry))
-	if len(p.Units) == 0 {
-		p.SetEntry(p.Entry)
-	}
-	return p, nil
-}
-
 // SetEntry makes an entry all that the project has: one program, or each that a pattern
 // or DIR/... stands for.
 func (p *Project) SetEntry(entry string) {
@@ -362,181 +325,6 @@ func (p *Project) SetPrograms(entry string, programs []Unit) {
 		u.group, u.optional = path.Clean(entry), true
 		u.everywhere = len(p.Environments) > 0 && !slices.ContainsFunc(p.Environments, func(e Environment) bool { return u.in(e.Units) })
 	}
-}
-
-// projectReader fills a Project from YAML nodes and collects what is wrong.
-type projectReader struct {
-	p    *Project
-	errs diag.List
-	// data is the text of the file. manifest is its value, once an inline patch needs it.
-	data     []byte
-	manifest *lang.Value
-	// namesEntry says that the file has the field entry, even if with the default.
-	namesEntry bool
-	// environmentKeys are the environments that units name, which may be defined later in the file.
-	environmentKeys []environmentKey
-}
-
-func (r *projectReader) read(n *yaml.Node) {
-	if n.Tag == "!!null" {
-		return
-	}
-	r.fields(n, "", []string{"name", "edition", "entry", "namespace", "inputs", "images", "registry", "platform", "units", "environments", "policies", "schemas", "limits", "jpath", "jsonnet", "cue", "modcache", "lint", "kubernetes", "protectData", "protectAvailability", "copies", "repository"}, func(key string, v *yaml.Node) {
-		switch key {
-		case "name":
-			r.p.Name = r.name(v, ".name")
-		case "edition":
-			if resolved(v).Value != "2027" {
-				r.fail(nodePos(v), ".edition", "the only edition is 2027", "remove the line, which selects nothing")
-			}
-		case "namespace":
-			r.p.Namespace = r.name(v, ".namespace")
-		case "entry":
-			r.p.Entry = r.path(v, ".entry")
-			r.namesEntry = true
-		case "inputs":
-			r.p.Inputs, r.p.InputPos, r.p.Code = r.inputs(v, ".inputs")
-		case "registry":
-			r.p.Registry = r.readRegistry(v, ".registry")
-		case "platform":
-			r.p.Platform = r.readPlatform(v, ".platform")
-		case "images":
-			r.fields(v, ".images", nil, r.readImage)
-		case "units":
-			r.fields(v, ".units", nil, r.unit)
-		case "environments":
-			r.fields(v, ".environments", nil, r.environment)
-		case "policies":
-			r.readPolicies(v)
-		case "schemas":
-			r.p.Schemas = r.paths(v, ".schemas")
-		case "modcache":
-			r.p.Modules = r.path(v, ".modcache")
-		case "jpath":
-			r.p.Search = r.paths(v, ".jpath")
-		case "jsonnet":
-			r.readJsonnetEvaluator(v)
-		case "cue":
-			r.readCUEMode(v)
-		case "limits":
-			r.limits(v)
-		case "kubernetes":
-			r.p.Kubernetes = r.readKubernetes(v, ".kubernetes")
-		case "protectData":
-			r.p.Protection.Data = new(r.readBool(v, ".protectData"))
-		case "protectAvailability":
-			r.p.Protection.Availability = new(r.readBool(v, ".protectAvailability"))
-		case "copies":
-			r.p.Copies = r.readCopies(v, ".copies")
-		case "repository":
-			r.p.Repository = r.readRepository(v)
-		case "lint":
-			r.lint(v)
-		}
-	})
-}
-
-// fields calls each for every member of the mapping n. known, when not nil,
-// lists the only names allowed.
-func (r *projectReader) fields(n *yaml.Node, at string, known []string, each func(key string, v *yaml.Node)) {
-	if n.Kind == yaml.AliasNode {
-		n = n.Alias
-	}
-	if n.Kind != yaml.MappingNode {
-		r.fail(nodePos(n), at, "must be a mapping", "")
-		return
-	}
-	seen := map[string]*yaml.Node{}
-	for i := 0; i+1 < len(n.Content); i += 2 {
-		key, value := n.Content[i], n.Content[i+1]
-		name := key.Value
-		switch first, dup := seen[name]; {
-		case key.Kind != yaml.ScalarNode || key.Tag != "!!str":
-			r.fail(nodePos(key), at, "a key must be a string", "quote it")
-		case dup:
-			r.errs = append(r.errs, diag.Diagnostic{
-				Code: "PROJECT", Pos: nodePos(key), Path: at + "." + name, Message: "is given twice",
-				Notes: []diag.Note{{Pos: nodePos(first), Text: "first defined here"}},
-			})
-		case known != nil && !slices.Contains(known, name):
-			r.fail(nodePos(key), at+"."+name, "unknown field", "valid fields: "+strings.Join(known, ", "))
-		default:
-			seen[name] = key
-			each(name, value)
-		}
-	}
-}
-
-// text is a scalar as written: an input is text, whatever it looks like.
-func (r *projectReader) text(n *yaml.Node, at string) string {
-	if n.Kind == yaml.AliasNode {
-		n = n.Alias
-	}
-	if n.Kind != yaml.ScalarNode || n.Tag == "!!null" {
-		r.fail(nodePos(n), at, "must be a string", "")
-		return ""
-	}
-	return n.Value
-}
-
-func (r *projectReader) name(n *yaml.Node, at string) string {
-	s := r.text(n, at)
-	if s != "" && !projectName.MatchString(s) {
-		r.fail(nodePos(n), at, fmt.Sprintf("invalid name %q: must be at most 63 lower-case letters, digits or '-'", s), "")
-	}
-	return s
-}
-
-// path is a slash-separated path that stays inside the project.
-func (r *projectReader) path(n *yaml.Node, at string) string {
-	s := r.text(n, at)
-	if s == "" {
-		return ""
-	}
-	p := path.Clean(s)
-	if strings.Contains(p, `\`) {
-		r.fail(nodePos(n), at, fmt.Sprintf("%q has a backslash", s), "use / to separate directories, on every system")
-		return ""
-	}
-	if !fs.ValidPath(p) || filepath.VolumeName(p) != "" {
-		hint := "use a relative path below the directory of " + ProjectFile
-		if strings.HasPrefix(at, ".jpath") {
-			hint = "remove it; projects share the lib directory beside a jsonnetfile.json above them"
-		}
-		r.fail(nodePos(n), at, fmt.Sprintf("%q is outside of the project", s), hint)
-		return ""
-	}
-	return p
-}
-
-func (r *projectReader) paths(n *yaml.Node, at string) []string {
-	var all []string
-	for i, item := range r.items(n, at) {
-		all = append(all, r.path(item, fmt.Sprintf("%s[%d]", at, i)))
-	}
-	return all
-}
-
-func (r *projectReader) readPolicies(n *yaml.Node) {
-	r.p.Policies = r.paths(n, ".policies")
-	r.p.PolicyPos = map[string]diag.Position{}
-	for i, name := range r.p.Policies {
-		r.p.PolicyPos[name] = nodePos(resolved(n).Content[i])
-	}
-}
-
-func (r *projectReader) fail(pos diag.Position, at, message, hint string) {
-	r.errs = append(r.errs, diag.Diagnostic{Code: "PROJECT", Pos: pos, Path: at, Message: message, Hint: hint})
-}
-
-func nodePos(n *yaml.Node) diag.Position {
-	return diag.Position{File: ProjectFile, Line: n.Line, Column: n.Column}
-}
-
-func syntaxError(data []byte, err error) error {
-	d := source.SyntaxError(ProjectFile, data, err)
-	d.Code = "PROJECT"
-	return diag.List{d}
 }
 
 var notInName = regexp.MustCompile(`[^a-z0-9]+`)

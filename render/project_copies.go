@@ -2,13 +2,13 @@ package render
 
 import (
 	"cmp"
-	"fmt"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"github.com/writ-dev/writ/render/internal/tagged"
+
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -16,11 +16,8 @@ import (
 
 // Copies are the settings for the temporary copies of an environment.
 type Copies struct {
-	// Host is the pattern of a copy's Ingress hosts; see [Copies.ExpandHost].
-	Host string
-	// Share lists what copies may use of the environment, such as "Secret/login" or
-	// "provider/s3". An entry may have the wildcards of [path.Match].
-	Share []string
+	Host  string   `yaml:"host" is:"host" doc:"The pattern of their Ingress hosts, with ${copy}, and ${host} or ${name}. The default is ${copy}.${host}."`
+	Share []string `yaml:"share" is:"share" doc:"What they may use of the environment, such as Secret/login or provider/s3."`
 }
 
 const defaultCopyHost = "${copy}.${host}"
@@ -48,52 +45,30 @@ func (c Copies) ExpandHost(copyName, host string) string {
 	return expanded
 }
 
-func (r *projectReader) readCopies(n *yaml.Node, at string) (c Copies) {
-	r.fields(n, at, []string{"host", "share"}, func(key string, v *yaml.Node) {
-		if key == "host" {
-			c.Host = r.readCopyHost(v, at+".host")
-			return
-		}
-
-		for i, item := range r.items(v, at+".share") {
-			c.Share = append(c.Share, r.readSharedEntry(item, fmt.Sprintf("%s.share[%d]", at, i)))
-		}
-	})
-	return c
-}
-
-func (r *projectReader) readCopyHost(n *yaml.Node, at string) string {
+func parseCopyHost(pattern string) (any, error) {
 	const hint = "write a host such as ${name}-${copy}.preview.example.com; the variables are ${copy}, ${host} and ${name}"
 
-	pattern := r.readNonEmpty(n, at)
 	example := Copies{Host: pattern}.ExpandHost("a", "b.example")
 	switch {
-	case pattern == "":
 	case !strings.Contains(pattern, "${copy}"):
-		r.fail(nodePos(n), at, "lacks ${copy}, so all copies would have the same host", hint)
+		return nil, tagged.Errorf("lacks ${copy}, so all copies would have the same host").WithHint(hint)
 	case len(validation.IsDNS1123Subdomain(example)) > 0:
-		r.fail(nodePos(n), at, fmt.Sprintf("%.100q does not give a host name", pattern), hint)
+		return nil, tagged.Errorf("%.100q does not give a host name", pattern).WithHint(hint)
 	}
-	return pattern
+	return pattern, nil
 }
 
 var sharedEntry = regexp.MustCompile(`^(provider|host|[A-Z][A-Za-z0-9]*)/\S+$`)
 
-func (r *projectReader) readSharedEntry(n *yaml.Node, at string) string {
-	entry := r.readNonEmpty(n, at)
-	if entry == "" {
-		return ""
-	}
-
+func parseSharedEntry(entry string) (any, error) {
 	if _, err := path.Match(entry, ""); err != nil || !sharedEntry.MatchString(entry) {
-		r.fail(nodePos(n), at, fmt.Sprintf("invalid entry %.100q", entry), "write provider/NAME, host/NAME, Service/NAMESPACE/NAME, or KIND/NAME as in Secret/login")
-		return entry
+		return nil, tagged.Errorf("invalid entry %.100q", entry).WithHint("write provider/NAME, host/NAME, Service/NAMESPACE/NAME, or KIND/NAME as in Secret/login")
 	}
 
 	// A kind may be any custom one, so only a near miss counts as a typo.
 	kind, _, _ := strings.Cut(entry, "/")
 	if nearest := api.Nearest(kind, []string{"Secret", "Service"}); nearest != "" && nearest != kind {
-		r.fail(nodePos(n), at, fmt.Sprintf("unknown kind %q", kind), "write "+nearest)
+		return nil, tagged.Errorf("unknown kind %q", kind).WithHint("write " + nearest)
 	}
-	return entry
+	return entry, nil
 }

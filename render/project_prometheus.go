@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"github.com/writ-dev/writ/render/internal/tagged"
 
 	"github.com/writ-dev/writ/cluster/api"
 )
@@ -36,57 +36,30 @@ func (p *Prometheus) GetScraperNamespace() string {
 	return cmp.Or(p.Namespace, ofService, defaultPrometheusNamespace)
 }
 
-func (r *projectReader) readPrometheus(n *yaml.Node, at string) *Prometheus {
-	p := &Prometheus{Selector: map[string]string{"app.kubernetes.io/name": "prometheus"}}
-	before := len(r.errs)
-
-	known := []string{"service", "url", "secret", "tenant", "tenantHeader", "namespace", "selector", "labels"}
-	r.fields(n, at, known, func(key string, v *yaml.Node) {
-		switch at := at + "." + key; key {
-		case "service":
-			p.Service = r.readPrometheusAddress(v, at, false)
-		case "url":
-			p.URL = r.readPrometheusAddress(v, at, true)
-		case "secret":
-			p.Access.Secret = r.readNonEmpty(v, at)
-		case "tenant":
-			p.Access.Tenant = r.readNonEmpty(v, at)
-		case "tenantHeader":
-			p.Access.TenantHeader = r.readNonEmpty(v, at)
-		case "namespace":
-			p.Namespace = r.name(v, at)
-		case "selector":
-			p.Selector = r.readLabels(v, at, "copy labels of Prometheus' pods")
-			if len(p.Selector) == 0 {
-				r.fail(nodePos(v), at, "is empty, which would admit every pod of the namespace", "copy labels of Prometheus' pods")
-			}
-		case "labels":
-			p.Labels = r.readLabels(v, at, "copy the matchLabels of Prometheus' podMonitorSelector and ruleSelector")
-		}
-	})
-
+func convertPrometheus(f prometheusEntry) (Prometheus, error) {
+	p := Prometheus{
+		Service: f.Service, URL: f.URL, Namespace: f.Namespace, Selector: f.Selector, Labels: f.Labels,
+		Access: api.PrometheusAccess{Secret: f.Secret, Tenant: f.Tenant, TenantHeader: f.TenantHeader},
+	}
+	if p.Selector == nil {
+		p.Selector = map[string]string{"app.kubernetes.io/name": "prometheus"}
+	}
 	if p.GetAddress() == "" {
 		p.Service = p.GetScraperNamespace() + "/prometheus-operated:9090"
 	}
-	if len(r.errs) > before {
-		return p
+
+	switch {
+	case len(p.Selector) == 0:
+		return p, tagged.Errorf("is empty, which would admit every pod of the namespace").In("selector").WithHint("copy labels of Prometheus' pods")
+	case p.Service != "" && p.URL != "":
+		return p, tagged.Errorf("has both service and url").WithHint("keep the one to query; set namespace for the pods that scrape")
 	}
 
-	address, _ := api.ParsePrometheusAddress(p.GetAddress()) // checked above
-	if p.Service != "" && p.URL != "" {
-		r.fail(nodePos(n), at, "has both service and url", "keep the one to query; set namespace for the pods that scrape")
-	} else if err := p.Access.Validate(address); err != nil {
-		r.fail(nodePos(n), at, err.Error(), "")
-	}
-	return p
+	address, _ := api.ParsePrometheusAddress(p.GetAddress()) // its format has checked it
+	return p, p.Access.Validate(address)
 }
 
-func (r *projectReader) readPrometheusAddress(n *yaml.Node, at string, isURL bool) string {
-	text := r.readNonEmpty(n, at)
-	if text == "" {
-		return ""
-	}
-
+func checkPrometheusAddress(text string, isURL bool) error {
 	hint := "write NAMESPACE/NAME:PORT or NAMESPACE/https:NAME:PORT, and then any route prefix"
 	if isURL {
 		hint = "write a URL such as https://metrics.example.com/prometheus"
@@ -95,11 +68,11 @@ func (r *projectReader) readPrometheusAddress(n *yaml.Node, at string, isURL boo
 	_, err := api.ParsePrometheusAddress(text)
 	switch hasScheme := strings.Contains(text, "://"); {
 	case isURL && !hasScheme:
-		r.fail(nodePos(n), at, "must begin with https:// or http://", hint)
+		return tagged.Errorf("must begin with https:// or http://").WithHint(hint)
 	case !isURL && hasScheme:
-		r.fail(nodePos(n), at, "is a URL", "rename the field to url")
+		return tagged.Errorf("is a URL").WithHint("rename the field to url")
 	case err != nil:
-		r.fail(nodePos(n), at, err.Error(), hint)
+		return tagged.Errorf("%v", err).WithHint(hint)
 	}
-	return text
+	return nil
 }

@@ -9,7 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"github.com/writ-dev/writ/render/internal/tagged"
+
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -31,86 +32,47 @@ type Provider struct {
 	FieldPos map[string]diag.Position
 }
 
-func (r *projectReader) readProviders(n *yaml.Node, at string) (providers []Provider) {
-	r.fields(n, at, nil, func(name string, v *yaml.Node) {
-		providers = append(providers, r.readProvider(name, v, at+"."+name))
-	})
-	return providers
-}
-
-func (r *projectReader) readProvider(name string, n *yaml.Node, at string) Provider {
-	p := Provider{Name: name, Pos: nodePos(n), FieldPos: map[string]diag.Position{}}
-	earlierErrors := len(r.errs)
-	r.fields(n, at, []string{"service", "secret", "keys", "entries", "uriSuffix", "class", "params"}, func(key string, v *yaml.Node) {
-		p.FieldPos[key] = nodePos(v)
-		switch at := at + "." + key; key {
-		case "service":
-			p.Target = r.readServicePort(v, at)
-		case "class":
-			p.Target.Class = r.name(v, at)
-		case "params":
-			p.Target.Params = r.readParams(v, at)
-		case "secret":
-			p.Binding.Secret = r.readNonEmpty(v, at)
-		case "keys":
-			p.Binding.Keys = r.readTexts(v, at)
-		case "entries":
-			p.Binding.Entries = r.readTexts(v, at)
-		case "uriSuffix":
-			p.Binding.URISuffix = r.text(v, at)
-		}
-	})
-
-	if len(r.errs) == earlierErrors {
-		r.validateProvider(p, at)
+func convertProvider(f providerEntry) (Provider, error) {
+	p := Provider{
+		Name: f.Name, Target: f.Service, Pos: f.Pos, FieldPos: f.Positions,
+		Binding: api.ExistingBinding{Secret: f.Secret, Keys: f.Keys, Entries: f.Entries, URISuffix: f.URISuffix},
 	}
-	return p
-}
+	p.Target.Class = f.Class
 
-func (r *projectReader) validateProvider(p Provider, at string) {
-	_, hasService := p.FieldPos["service"]
-	_, hasClass := p.FieldPos["class"]
-	isEmpty := !hasService && p.Target.Class == "" && p.Target.Params == nil
-	if isEmpty || (hasService && hasClass) {
-		r.fail(p.Pos, at, "needs either a service or a class", "write service: db.example.com:5432, or class: cloudnative-pg, or only params")
-		return
+	_, hasService := f.Positions["service"]
+	isEmpty := !hasService && f.Class == "" && f.Params == nil
+	if isEmpty || (hasService && f.Class != "") {
+		return p, tagged.Errorf("needs either a service or a class").WithHint("write service: db.example.com:5432, or class: cloudnative-pg, or only params")
 	}
 
-	for _, name := range slices.Sorted(maps.Keys(p.FieldPos)) {
+	for _, name := range slices.Sorted(maps.Keys(f.Positions)) {
 		isForClass := name == "class" || name == "params"
 		if isForClass && hasService {
-			r.fail(p.FieldPos[name], at+"."+name, "needs a class", "remove it")
+			return p, tagged.Errorf("needs a class").In(name).WithHint("remove it")
 		} else if !isForClass && !hasService {
-			r.fail(p.FieldPos[name], at+"."+name, "needs a service", "remove it; the class supplies the binding")
+			return p, tagged.Errorf("needs a service").In(name).WithHint("remove it; the class supplies the binding")
 		}
 	}
-}
-
-func (r *projectReader) readParams(n *yaml.Node, at string) *runtime.RawExtension {
-	var params map[string]any
-	err := n.Decode(&params)
-	if err != nil {
-		r.fail(nodePos(n), at, "must be a mapping", "")
-		return nil
+	if f.Params == nil {
+		return p, nil
 	}
 
+	var params map[string]any
+	if f.Params.Decode(&params) != nil {
+		return p, tagged.Errorf("must be a mapping").In("params")
+	}
 	text, err := json.Marshal(params)
 	if err != nil {
-		r.fail(nodePos(n), at, "must hold only JSON values", "quote the keys that are no strings")
+		return p, tagged.Errorf("must hold only JSON values").In("params").WithHint("quote the keys that are no strings")
 	}
-	return &runtime.RawExtension{Raw: text}
+
+	p.Target.Params = &runtime.RawExtension{Raw: text}
+	return p, nil
 }
 
-func (r *projectReader) readTexts(n *yaml.Node, at string) map[string]string {
-	texts := map[string]string{}
-	r.fields(n, at, nil, func(name string, v *yaml.Node) { texts[name] = r.text(v, at+"."+name) })
-	return texts
-}
-
-// readServicePort reads an address as the library's dependencies write it. Admission
+// parseServicePort reads an address as the library's dependencies write it. Admission
 // validates the names.
-func (r *projectReader) readServicePort(n *yaml.Node, at string) api.DependencyTarget {
-	text := r.text(n, at)
+func parseServicePort(text string) (any, error) {
 	host, port, _ := strings.Cut(text, ":")
 	number, err := strconv.ParseUint(port, 10, 16)
 	isExternal := strings.Contains(host, ".")
@@ -122,8 +84,7 @@ func (r *projectReader) readServicePort(n *yaml.Node, at string) api.DependencyT
 		if strings.Contains(text, "@") {
 			message = "is not one address with a port"
 		}
-		r.fail(nodePos(n), at, message, "write NAME:PORT, NAMESPACE/NAME:PORT, or outside the cluster db.example.com:5432 or 192.0.2.7:5432")
-		return api.DependencyTarget{}
+		return nil, tagged.Problem{Message: message, Hint: "write NAME:PORT, NAMESPACE/NAME:PORT, or outside the cluster db.example.com:5432 or 192.0.2.7:5432"}
 	}
 
 	if !isExternal {
@@ -132,7 +93,7 @@ func (r *projectReader) readServicePort(n *yaml.Node, at string) api.DependencyT
 			service.Namespace = namespace
 			service.Name = name
 		}
-		return api.DependencyTarget{Service: service}
+		return api.DependencyTarget{Service: service}, nil
 	}
 
 	external := &api.ExternalTarget{Ports: []int32{int32(number)}}
@@ -141,5 +102,5 @@ func (r *projectReader) readServicePort(n *yaml.Node, at string) api.DependencyT
 	} else {
 		external.Host = strings.TrimSuffix(host, ".")
 	}
-	return api.DependencyTarget{External: external}
+	return api.DependencyTarget{External: external}, nil
 }

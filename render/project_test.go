@@ -49,11 +49,11 @@ func TestParseProjectRefuses(t *testing.T) {
 		"images: {web: {}}":            `writ.yaml:1:15: .images.web: has no build source`,
 		"images: {web: {rust: x}}":     `.images.web.rust: unknown field`,
 		"images: {web: ./web}":         `writ.yaml:1:15: .images.web: must be a mapping`,
-		"images: {Web: {go: x}}":       `an image name must consist of lower-case`,
+		"images: {Web: {go: x}}":       `.images.Web: invalid name`,
 		"inputs: [a]":                  `writ.yaml:1:9: .inputs: must be a mapping`,
 		"inputs: {a: [1]}":             `.inputs.a: must be a string`,
 		"inputs: {a: null}":            `.inputs.a: must be a string`,
-		"inputs: {1: a}":               `a key must be a string`,
+		"inputs: {[1]: a}":             `a key must be a string`,
 		"inputs: {image_web: x}\nimages: {web: {go: web}}": `input image_web is given under inputs as well`,
 		"a: b: c":            `writ.yaml:1: mapping values are not allowed`,
 		"name: x\n---\na: b": `must contain exactly one document`,
@@ -172,7 +172,7 @@ schemas: [crds]
 
 func TestParseUnitsRefuses(t *testing.T) {
 	for text, want := range map[string]string{
-		"units: {A: x}":                     `a unit name must consist of lower-case`,
+		"units: {A: x}":                     `.units.A: invalid name`,
 		"units: {a: ../x}":                  `.units.a: "../x" is outside of the project`,
 		"units: {a: {}}":                    `.units.a: entry is required`,
 		"units: {a: {entry: '[x'}}":         `invalid pattern "[x"`,

@@ -2,11 +2,10 @@ package render
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"github.com/writ-dev/writ/render/internal/tagged"
 )
 
 var registryPattern = regexp.MustCompile(`^(localhost(:[0-9]+)?|[a-z0-9]+([.-][a-z0-9]+)*(\.[a-z0-9]+(-[a-z0-9]+)*|:[0-9]+))(/[a-z0-9]+(([._]|__|-+)[a-z0-9]+)*)*$`)
@@ -14,12 +13,12 @@ var registryPattern = regexp.MustCompile(`^(localhost(:[0-9]+)?|[a-z0-9]+([.-][a
 // maxRegistry leaves room for the project and the image in a name of 255 bytes.
 const maxRegistry = 127
 
-func (r *projectReader) readRegistry(n *yaml.Node, at string) string {
-	registry := strings.TrimSuffix(r.readNonEmpty(n, at), "/")
-	if resolved(n).Value != "" && (len(registry) > maxRegistry || !registryPattern.MatchString(registry)) {
-		r.fail(nodePos(n), at, fmt.Sprintf("invalid registry %.130q", registry), "write HOST[:PORT][/PATH] in lower case and without a scheme, such as registry.example.com/team or docker.io/team")
+func parseRegistry(text string) (any, error) {
+	registry := strings.TrimSuffix(text, "/")
+	if len(registry) > maxRegistry || !registryPattern.MatchString(registry) {
+		return nil, tagged.Errorf("invalid registry %.130q", registry).WithHint("write HOST[:PORT][/PATH] in lower case and without a scheme, such as registry.example.com/team or docker.io/team")
 	}
-	return registry
+	return registry, nil
 }
 
 // PlaceImage returns the reference of an image in an environment, given the one that it

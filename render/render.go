@@ -71,20 +71,13 @@ func Render(ctx context.Context, o Options) (*Bundle, error) {
 		err = asWritten(o.FS, err)
 	}
 
-	crlfFiles := readCRLFFiles(o, result)
-	lineEndings := findCarriageReturns(docs, crlfFiles)
-	canComputeText := language != YAML && language != Kustomize
-	if err == nil && canComputeText && !o.Probe {
-		lineEndings = append(lineEndings, probeLineEndings(ctx, o, result.Value, crlfFiles, lineEndings)...)
-	}
-
 	b := &Bundle{
 		Documents: docs,
 		Digest:    digest(docs),
 		Inputs:    result.Inputs,
 		Reads:     union(result.Reads, reader.Reads()),
 		Pins:      c.pins,
-		Warnings:  slices.Concat(dropRepeatedWarnings(result.Warnings), c.warnings, lineEndings),
+		Warnings:  slices.Concat(dropRepeatedWarnings(result.Warnings), c.warnings, warnOfCRLF(result.CRLFFiles)),
 
 		TankaEnvironments: c.env.names,
 		Deleted:           c.deleted,

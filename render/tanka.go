@@ -90,7 +90,7 @@ func (c *collector) readTankaSpec(r *lang.Reader, entry string) lang.Value {
 		}
 		return lang.Value{}
 	}
-	v, err := lang.ParseJSON(file, bytes.TrimPrefix(data, []byte("\ufeff")))
+	v, err := lang.ParseJSON(file, data)
 	// Ignoring a malformed Environment, such as one in UTF-16, would drop its cluster pin.
 	if err != nil && bytes.Contains(bytes.ReplaceAll(data, []byte{0}, nil), []byte("tanka.dev")) {
 		c.errs = append(c.errs, diag.From(err)...)

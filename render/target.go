@@ -563,3 +563,21 @@ func unknown(what, name string, known []string) error {
 	}
 	return diag.List{d}
 }
+
+// isProgram reports whether a match of a unit's pattern is a unit: a directory
+// or a file in one of the languages. Files of tests, and directories of what
+// they compare with, are none.
+func isProgram(name string, isDir bool) bool {
+	if strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_") {
+		return false
+	}
+	if isDir {
+		return !strings.HasSuffix(name, lang.SnapshotsSuffix) && name != "testdata"
+	}
+	base := strings.TrimSuffix(name, path.Ext(name))
+	if strings.HasSuffix(base, "_test") || name == ProjectFile {
+		return false
+	}
+	_, err := detectFile(name)
+	return err == nil
+}

@@ -7,9 +7,6 @@
 // It is pure but for the clock, which is given. Objects are decoded JSON trees
 // with exact numbers, and are not changed.
 //
-// The exported field paths and sets are of structured-merge-diff v6, because the
-// released API has these types. Merging uses v7, as apimachinery does.
-//
 // This package is a building block of Writ. docs/architecture.md lists those for users.
 package ownership
 

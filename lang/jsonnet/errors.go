@@ -166,7 +166,7 @@ func classify(message string) (code, hint string) {
 	case strings.Contains(message, `lex the character '\ufffd'`):
 		return "JSONNET001", lang.EncodingHint
 	case strings.Contains(lower, "text block not terminated"):
-		return "JSONNET001", "indent the text more than the closing |||, and save the file with LF line endings: Jsonnet rejects an empty CRLF line in a text block"
+		return "JSONNET001", "indent the text more than the closing |||"
 	case strings.Contains(lower, "mapping keys required"):
 		return "JSONNET001", "an object on the right of % is a map of named fields, as in %(name)s; to put a secret in a string, define a variable for it in env and write $(NAME)"
 	case strings.Contains(lower, "unknown variable"):

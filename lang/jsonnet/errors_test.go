@@ -1,19 +1,24 @@
 package jsonnet_test
 
 import (
-	"strings"
 	"testing"
 	"testing/fstest"
 
 	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/jsonnet"
 )
 
-func TestCRLFInTextBlockIsNamed(t *testing.T) {
-	fsys := fstest.MapFS{"a.jsonnet": {Data: []byte("|||\r\n  one\r\n\r\n  two\r\n|||\r\n")}}
-	_, err := jsonnet.Evaluator{}.Eval(t.Context(), lang.Program{FS: fsys, Entry: "a.jsonnet"})
-	if l := diag.From(err); len(l) != 1 || !strings.Contains(l[0].Hint, "LF line endings") {
-		t.Errorf("got %+v, want a hint about line endings", l)
+func TestSourcesReadAsCleanOnes(t *testing.T) {
+	fsys := fstest.MapFS{
+		"a.jsonnet":   {Data: []byte("\ufeff|||\r\n  one\r\n\r\n  two\r\n||| + import 'b.libsonnet'\r\n")},
+		"b.libsonnet": {Data: []byte("\ufeff'three\r\n' + '\\r\\n'\r\n")},
+	}
+
+	result, err := jsonnet.Evaluator{}.Eval(t.Context(), lang.Program{FS: fsys, Entry: "a.jsonnet"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := "one\n\ntwo\nthree\n\r\n"; result.Value.Text != want {
+		t.Errorf("got %q, want %q", result.Value.Text, want)
 	}
 }

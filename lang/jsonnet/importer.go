@@ -73,7 +73,7 @@ func (i *importer) Import(from, name string) (jsonnet.Contents, string, error) {
 		if i.same[file] {
 			return i.contents[file].contents, file, nil
 		}
-		data, err := i.reader.ReadFile(file)
+		data, err := readFile(i.reader, file)
 		if file == tkFile {
 			data, err = []byte(tkSource), nil
 		}
@@ -146,6 +146,15 @@ func (i *importer) content(file string, data []byte, code bool) (jsonnet.Content
 	}
 	i.same[file] = true
 	return have.contents, nil
+}
+
+// readFile reads a source file as if it were saved as UTF-8 with LF, and any other as it is.
+func readFile(r *lang.Reader, name string) ([]byte, error) {
+	data, err := r.ReadFile(name)
+	if ext := path.Ext(name); ext == ".jsonnet" || ext == ".libsonnet" {
+		data = lang.ConvertToLF(lang.DecodeText(data))
+	}
+	return data, err
 }
 
 // candidates are the files that name may mean, in order.

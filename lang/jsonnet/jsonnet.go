@@ -288,7 +288,7 @@ func entryFile(reader *lang.Reader, entry string) (string, error) {
 	if info.IsDir() {
 		entry = path.Join(entry, mainFile)
 	}
-	data, err := reader.ReadFile(entry)
+	data, err := readFile(reader, entry)
 	if info.IsDir() && errors.Is(err, fs.ErrNotExist) {
 		return "", diag.List{{
 			Code: "LANG001", Message: entry + " does not exist",

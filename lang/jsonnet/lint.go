@@ -28,13 +28,12 @@ var (
 	wrongType      = lang.Rule{Code: "WrongType", Text: "an operation on a value of the wrong type"}
 	endlessLoop    = lang.Rule{Code: "EndlessLoop", Text: "a local variable that is defined in terms of itself"}
 	noSuchImport   = lang.Rule{Code: "NoSuchImport", Text: "an import of a file that cannot be found or parsed"}
-	carriageReturn = lang.Rule{Code: lang.CodeCarriageReturn, Text: "a multi-line string with CRLF line endings, which become part of its value"}
 	notAnalysed    = lang.Rule{Code: CodeNotAnalysed, Text: "a file whose analysis, including its imports, exceeds the evaluation limits"}
 )
 
 // Rules lists what Lint looks for.
 func Rules() []lang.Rule {
-	return []lang.Rule{unusedVariable, noSuchField, wrongCall, wrongType, endlessLoop, noSuchImport, carriageReturn, notAnalysed}
+	return []lang.Rule{unusedVariable, noSuchField, wrongCall, wrongType, endlessLoop, noSuchImport, notAnalysed}
 }
 
 // ruleOf tells the rule by the linter's message. Source: the linter of go-jsonnet
@@ -81,7 +80,7 @@ func lint(p lang.Program, k *kept) (found diag.List, reads []lang.Read, err erro
 		}
 		reads = reader.Reads()
 	}()
-	data, err := reader.ReadFile(file)
+	data, err := readFile(reader, file)
 	if err != nil {
 		return nil, nil, lang.Failure(diag.Position{}, file, err)
 	}
@@ -98,27 +97,7 @@ func lint(p lang.Program, k *kept) (found diag.List, reads []lang.Read, err erro
 	c.standard(node)
 	k.vm.ErrorFormatter = &c
 	linter.LintSnippet(k.vm, io.Discard, []linter.Snippet{{FileName: file, Code: string(data)}})
-	if text := windowsText(node); text != nil {
-		c.found = append(c.found, diag.Diagnostic{
-			Code: carriageReturn.Code, Pos: syntax.Position(text.Loc()),
-			Message: `the lines of the text end in \r\n, as those of the file do: elsewhere the same source may give another text`,
-			Hint:    "save the file with LF line endings, and add *.*sonnet text eol=lf to .gitattributes",
-		})
-	}
 	return diag.From(c.found.Err()), nil, nil
-}
-
-// windowsText is the first text of several lines in the source that end in \r\n.
-func windowsText(node ast.Node) *ast.LiteralString {
-	if s, ok := node.(*ast.LiteralString); ok && s.Loc().Begin.Line < s.Loc().End.Line && strings.Contains(s.Value, "\r\n") {
-		return s
-	}
-	for _, child := range toolutils.Children(node) {
-		if s := windowsText(child); s != nil {
-			return s
-		}
-	}
-	return nil
 }
 
 // collector satisfies jsonnet.ErrorFormatter: it gets the linter's errors as

@@ -1,7 +1,6 @@
 package jsonnet
 
 import (
-	"bytes"
 	"errors"
 	"io/fs"
 	"maps"
@@ -46,7 +45,7 @@ func (e *evaluation) readTankaSpec() (string, error) {
 	} else if err != nil {
 		return "", lang.Failure(diag.Position{}, file, err)
 	}
-	v, err := lang.ParseJSON(file, bytes.TrimPrefix(data, []byte("\ufeff")))
+	v, err := lang.ParseJSON(file, data)
 	if err != nil {
 		return "", err
 	}

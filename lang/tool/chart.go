@@ -57,7 +57,7 @@ var clockCall = regexp.MustCompile(`\{\{[^}]*\b(now|ago)\b`)
 
 // inspectFile looks at a file that is inside depth archives.
 func (f *chartFiles) inspectFile(name string, data []byte, depth int) error {
-	data = bytes.TrimPrefix(data, []byte("\ufeff"))
+	data = lang.DecodeText(data)
 	switch base := path.Base(name); {
 	case name == f.chart.Path && depth == 0, path.Ext(name) == ".tgz" && strings.Contains(name, "charts/"):
 		err := f.inspectArchive(name, data, depth+1)

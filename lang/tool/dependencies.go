@@ -215,9 +215,6 @@ func (f *chartFiles) injectDownload(d dependency) error {
 		return err
 	}
 	name, err := FindDownload(f.reader, lock, lockfile.Use{Request: d.Request, Pos: d.Pos})
-	if err != nil && f.isSalvaged() {
-		return f.injectStub(d)
-	}
 	if err != nil && diag.From(err)[0].Cause != diag.NotFetched {
 		return err
 	}

@@ -49,7 +49,7 @@ func RenderChart(ctx context.Context, r *lang.Reader, c Chart) (out Renderings, 
 	} else if info.IsDir() {
 		files.file = path.Join(c.Path, "Chart.yaml")
 	}
-	if files.workspace, err = openWorkspace(ctx, r, "helm", files.file); err != nil {
+	if files.workspace, err = openHelm(ctx, r, files.file); err != nil {
 		return out, err
 	}
 	defer files.Close()
@@ -70,11 +70,6 @@ func RenderChart(ctx context.Context, r *lang.Reader, c Chart) (out Renderings, 
 		return out, fmt.Errorf("set the chart's version: %w", err)
 	}
 	files.warnOfMiscasedDefaults()
-	if files.isSalvaged() {
-		documents, err := files.renderOwnTemplates(ctx, args)
-		documents = files.separateHooks(documents)
-		return Renderings{documents, documents}, err
-	}
 
 	zone := "UTC"
 	var runs [2][]printed
@@ -110,7 +105,7 @@ func RenderChart(ctx context.Context, r *lang.Reader, c Chart) (out Renderings, 
 	}
 	documents, warnings := out.maskDifferences()
 	r.Warn(warnings...)
-	if documents, err = files.applyPostRenderers(ctx, documents, runs[0]); err != nil {
+	if documents, err = files.applyPostRenderers(documents, runs[0]); err != nil {
 		return out, err
 	}
 	documents = files.separateHooks(documents)

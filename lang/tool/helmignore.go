@@ -17,7 +17,7 @@ type ignoreRules []string
 
 // parseIgnoreRules leaves invalid patterns for helm to report.
 func parseIgnoreRules(text string) (rules ignoreRules) {
-	for line := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
+	for line := range strings.Lines(string(lang.DecodeText([]byte(text)))) {
 		line = strings.TrimSpace(line)
 		if line != "" && line[0] != '#' {
 			rules = append(rules, line)

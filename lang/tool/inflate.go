@@ -46,7 +46,7 @@ func findInflatedChart(r *lang.Reader, file string, k, item lang.Value) (dir str
 // inflateCharts does what kustomize build --enable-helm would, but offline: it replaces
 // helmCharts by resources with the charts' output.
 func (b *builder) inflateCharts(ctx context.Context, file string, k lang.Value) (lang.Value, error) {
-	if err := b.validateCharts(ctx, k.Get("helmCharts")); err != nil {
+	if err := b.validateCharts(k.Get("helmCharts")); err != nil {
 		return k, err
 	}
 	resources := lang.Value{Kind: lang.List}
@@ -61,7 +61,7 @@ func (b *builder) inflateCharts(ctx context.Context, file string, k lang.Value) 
 		}
 		if err != nil {
 			return k, err
-		} else if b.Command == nil {
+		} else if b.isListing() {
 			continue
 		}
 		both, err := RenderChart(ctx, b.reader, c)
@@ -81,15 +81,15 @@ func (b *builder) inflateCharts(ctx context.Context, file string, k lang.Value) 
 
 // validateCharts lets kustomize decode the items of helmCharts. It renders none of them,
 // since it runs without --enable-helm.
-func (b *builder) validateCharts(ctx context.Context, charts lang.Value) error {
-	if b.Command == nil || charts.Kind == lang.Null {
+func (b *builder) validateCharts(charts lang.Value) error {
+	if b.isListing() || charts.Kind == lang.Null {
 		return nil
 	}
 	const dir = "helm-charts"
 	if err := b.writeFile(path.Join(dir, kustomizationNames[0]), lang.Value{}.With("helmCharts", charts).AppendJSON(nil)); err != nil {
 		return fmt.Errorf("write helmCharts: %w", err)
 	}
-	_, err := b.runBuild(ctx, dir, charts.Pos)
+	_, err := b.runBuild(dir, charts.Pos)
 	problems := diag.From(err)
 	isInvalid := len(problems) == 1 && isInvalidKustomization(problems[0])
 	for _, item := range charts.Items {
@@ -104,7 +104,7 @@ func (b *builder) validateCharts(ctx context.Context, charts lang.Value) error {
 	if isInvalid {
 		return problems
 	}
-	return ctx.Err()
+	return nil
 }
 
 // readInflatedChart converts an item of helmCharts.
@@ -161,7 +161,7 @@ func (b *builder) readInflatedChart(file string, k, item lang.Value) (c Chart, e
 	var use lockfile.Use
 	if c.Path, use = findInflatedChart(b.reader, file, k, item); c.Path != "" && !fs.ValidPath(c.Path) {
 		return c, lang.Failure(item.Pos, c.Path, lang.ErrOutside)
-	} else if c.Path != "" || b.Command == nil {
+	} else if c.Path != "" || b.isListing() {
 		return c, nil
 	}
 	lock, err := lockfile.Read(b.reader)

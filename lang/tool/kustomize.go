@@ -53,14 +53,9 @@ func (f fileFields) listPaths() []string {
 	return append(paths, f.Paths...)
 }
 
-// BuildKustomization runs kustomize build on a directory of the module.
+// BuildKustomization builds a directory of the module.
 func BuildKustomization(ctx context.Context, r *lang.Reader, dir string) ([]lang.Value, error) {
 	return Kustomization{Dir: dir}.Build(ctx, r)
-}
-
-// OutlineKustomization lists the files of a kustomization without running kustomize.
-func OutlineKustomization(r *lang.Reader, dir string) (lang.Outline, error) {
-	return Kustomization{Dir: dir}.Outline(r)
 }
 
 // Kustomization is a request to build a directory of the module.
@@ -74,15 +69,7 @@ type Kustomization struct {
 
 // Build runs kustomize build. Fields have the positions of their sources.
 func (k Kustomization) Build(ctx context.Context, r *lang.Reader) ([]lang.Value, error) {
-	b := k.newBuilder(&workspace{reader: r})
-	file, err := b.findFile(k.Dir)
-	if err != nil {
-		return nil, err
-	}
-	if b.workspace, err = openWorkspace(ctx, r, "kustomize", b.locateFile(file).File); err != nil {
-		return nil, err
-	}
-	defer b.Close()
+	b := k.newBuilder(newMemoryWorkspace(r))
 	output, err := b.buildDir(ctx, k.Dir)
 	if err != nil {
 		err = b.explainFailure(err)
@@ -127,7 +114,7 @@ func (b *builder) explainFailure(err error) error {
 		return err
 	case len(b.syntaxErrors) > 0:
 		return b.syntaxErrors
-	case isInvalidKustomization(problems[0]) || !strings.HasPrefix(problems[0].Message, b.name+": "):
+	case isInvalidKustomization(problems[0]) || !strings.HasPrefix(problems[0].Message, messagePrefix):
 		return err // it does not depend on the resources
 	case len(b.missingCharts) > 0:
 		return nil
@@ -191,6 +178,8 @@ type builder struct {
 	missingCharts diag.List
 	// inflated has the files of the copy that hold the output of a chart.
 	inflated map[string]bool
+	// hasOwnSchema means that a kustomization has the field openapi.
+	hasOwnSchema bool
 }
 
 var kustomizationNames = []string{"kustomization.yaml", "kustomization.yml", "Kustomization"}
@@ -214,23 +203,24 @@ func findKustomization(r *lang.Reader, dir string) (string, error) {
 
 func (b *builder) buildDir(ctx context.Context, dir string) ([]printed, error) {
 	file, err := b.copyDir(ctx, dir)
-	if err != nil || b.Command == nil {
+	if err != nil || b.isListing() {
 		return nil, err
 	}
-	return b.runBuild(ctx, path.Join(moduleDir, dir), b.locateFile(file))
+	return b.runBuild(path.Join(moduleDir, dir), b.locateFile(file))
 }
 
+const messagePrefix = "kustomize: "
+
+// generatorInput matches the errors in which kustomize quotes the values of a Secret.
+var generatorInput = regexp.MustCompile(`(?s)loading KV pairs: (literal sources|env source files.*invalid utf8 bytes).*`)
+
 // runBuild runs kustomize on a directory of the workspace.
-func (b *builder) runBuild(ctx context.Context, dir string, pos diag.Position) ([]printed, error) {
-	args := []string{"build", "./" + dir}
-	if o := b.request.Overrides; o != nil && (o.IsFlux || o.IsUnrestricted) {
-		args = append(args, "--load-restrictor=LoadRestrictionsNone")
-	}
-	out, err := b.Run(ctx, "UTC", args...)
+func (b *builder) runBuild(dir string, pos diag.Position) ([]printed, error) {
+	o := b.request.Overrides
+	out, err := kustomizeRun{files: b.memory, dir: dir, isUnrestricted: o != nil && (o.IsFlux || o.IsUnrestricted), hasOwnSchema: b.hasOwnSchema}.build()
 	if err != nil {
-		problems := b.diagnoseFailure(pos.File, err)
-		problems[0].Pos = pos
-		return nil, cmp.Or(ctx.Err(), problems.Err())
+		message := generatorInput.ReplaceAllString(err.Error(), "loading KV pairs: a generator has an entry that is not KEY=VALUE in UTF-8")
+		return nil, diag.List{{Code: codeFailed, Pos: pos, Cause: diag.Refused, Message: messagePrefix + tidyMessage(message, filepath.FromSlash("/"+moduleDir))}}
 	}
 	return parseOutput(out, func(string) diag.Position { return pos })
 }
@@ -256,6 +246,7 @@ func (b *builder) copyDir(ctx context.Context, dir string) (string, error) {
 	if len(k.HelmCharts)+len(k.HelmChartInflationGenerator) > 0 {
 		return "", newError(codeExternal, file, "helmCharts is not supported in a kustomization", "run 'helm pull REPO/CHART --untar', and make the chart a unit in writ.yaml")
 	}
+	b.hasOwnSchema = b.hasOwnSchema || len(k.OpenAPI) > 0
 	fields := slices.Concat(k.Patches, k.PatchesJSON6902, k.Replacements, k.ConfigMapGenerator, k.SecretGenerator)
 	for _, ref := range slices.Concat(k.Generators, k.Transformers, k.Validators) {
 		plugins, err := b.readPlugins(ctx, file, ref)
@@ -305,7 +296,7 @@ func locateReference(err error, file string, kustomization lang.Value, ref strin
 func (b *builder) inspectReference(k kustomization, from, ref string, text []byte) {
 	name := path.Join(path.Dir(from), filepath.ToSlash(ref))
 	switch {
-	case b.Command == nil:
+	case b.isListing():
 	case slices.Contains(k.Resources, ref), slices.Contains(k.Bases, ref):
 		documents, err := source.Parse(name, text)
 		b.addResources(documents)

@@ -229,12 +229,8 @@ func addMetadata(documents []lang.Value, metadata lang.Value) []lang.Value {
 
 // postRender applies the inline patches and the images of a kustomization to a chart's
 // documents. Its other fields are ignored, so it refers to no file.
-func postRender(ctx context.Context, r *lang.Reader, documents []lang.Value, fields lang.Value, pos diag.Position) ([]lang.Value, error) {
-	w, err := openWorkspace(ctx, r, "kustomize", pos.File)
-	if err != nil {
-		return nil, err
-	}
-	defer w.Close()
+func postRender(r *lang.Reader, documents []lang.Value, fields lang.Value, pos diag.Position) ([]lang.Value, error) {
+	b := Kustomization{}.newBuilder(newMemoryWorkspace(r))
 	patches := lang.Value{Kind: lang.List}
 	for _, p := range fields.Get("patches").Items {
 		patches.Items = append(patches.Items, p.Without("path"))
@@ -242,15 +238,12 @@ func postRender(ctx context.Context, r *lang.Reader, documents []lang.Value, fie
 	const resources = "chart.yaml"
 	k := lang.Value{}.With("resources", lang.Value{Kind: lang.List, Items: []lang.Value{lang.NewString(resources)}})
 	k = mergeKustomization(k, lang.Value{}.With("patches", patches).With("images", fields.Get("images")))
-	for name, text := range map[string][]byte{kustomizationNames[0]: k.AppendJSON(nil), resources: joinDocuments(documents)} {
-		if err := w.writeFile(path.Join(moduleDir, name), text); err != nil {
-			return nil, fmt.Errorf("write the chart's output: %w", err)
-		}
-	}
-	b := Kustomization{}.newBuilder(w)
+	b.memory.add(path.Join(moduleDir, kustomizationNames[0]), k.AppendJSON(nil))
+	b.memory.add(path.Join(moduleDir, resources), joinDocuments(documents))
+
 	b.addResources(documents)
 	b.recordKustomization(kustomizationNames[0], k)
-	output, err := b.runBuild(ctx, moduleDir, pos)
+	output, err := b.runBuild(moduleDir, pos)
 	if err != nil {
 		return nil, err
 	}

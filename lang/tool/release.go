@@ -2,7 +2,6 @@ package tool
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -130,7 +129,7 @@ func mergeValues(base, over lang.Value) lang.Value {
 }
 
 // applyPostRenderers returns what the controller deploys of a chart's documents.
-func (f *chartFiles) applyPostRenderers(ctx context.Context, documents []lang.Value, output []printed) (_ []lang.Value, err error) {
+func (f *chartFiles) applyPostRenderers(documents []lang.Value, output []printed) (_ []lang.Value, err error) {
 	o := f.chart.Overrides
 	release := f.getRelease()
 	plainCRDs := findPlainCRDs(output)
@@ -153,7 +152,7 @@ func (f *chartFiles) applyPostRenderers(ctx context.Context, documents []lang.Va
 	}
 
 	for _, k := range o.Kustomizations {
-		if rendered, err = postRender(ctx, f.reader, rendered, k, o.Pos); err != nil {
+		if rendered, err = postRender(f.reader, rendered, k, o.Pos); err != nil {
 			return nil, err
 		}
 	}

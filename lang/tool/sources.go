@@ -60,7 +60,7 @@ func (b *builder) readText(name string) lang.Value {
 
 // recordKustomization adds the patches, generators and settings of a kustomization.
 func (b *builder) recordKustomization(file string, k lang.Value) {
-	if b.Command == nil {
+	if b.isListing() {
 		return
 	}
 	b.recordPatches(file, k)

@@ -1,20 +1,17 @@
-// Package tool renders Helm charts and kustomizations with the user's helm and
-// kustomize.
+// Package tool renders Helm charts with the user's helm, and kustomizations with
+// kustomize's library.
 //
 // A tool never sees the module. It runs on a private copy of the files that were
 // read through a lang.Reader, so the read set is complete and no symlink leads
-// out. Package confine keeps the tool inside that copy. References to anything else
-// are also refused before the tool starts, which gives better messages and is the only
-// protection on systems without confinement. The tool itself is recorded in the read
-// set, and inherits the limits of this process.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
+// out. The copy for kustomize is in memory, and package confine keeps helm inside its
+// copy. References to anything else are also refused before the tool starts, which gives
+// better messages and is the only protection on systems without confinement. helm itself
+// is recorded in the read set, and inherits the limits of this process.
 package tool
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"path"
@@ -42,31 +39,37 @@ const (
 	maxMessage = 4000
 )
 
-var goPackages = map[string]string{"helm": "helm.sh/helm/v4/cmd/helm", "kustomize": "sigs.k8s.io/kustomize/kustomize/v5"}
-
-// workspace is a tool with its copy of the module's files.
+// workspace is a tool with its copy of the module's files. If it has neither a Command
+// nor memory, the files are only listed.
 type workspace struct {
-	*command.Command // nil if the files are only listed
-	name             string
+	*command.Command // helm
+	memory           memoryFiles
 	reader           *lang.Reader
 	copied           map[string]bool
 }
 
-func openWorkspace(ctx context.Context, r *lang.Reader, name, file string) (*workspace, error) {
-	c, err := command.Reopen(ctx, name)
+func newMemoryWorkspace(r *lang.Reader) *workspace {
+	return &workspace{memory: memoryFiles{}, reader: r, copied: map[string]bool{}}
+}
+
+func (w *workspace) isListing() bool { return w.Command == nil && w.memory == nil }
+
+func openHelm(ctx context.Context, r *lang.Reader, file string) (*workspace, error) {
+	c, err := command.Reopen(ctx, "helm")
 	refusal, refused := errors.AsType[*confine.Error](err)
 	switch {
 	case errors.Is(err, exec.ErrNotFound):
-		return nil, newError(codeMissing, file, name+" is not installed, or not in PATH", fmt.Sprintf("run 'brew install %s' or 'go install %s@latest'", name, goPackages[name]))
+		return nil, newError(codeMissing, file, "helm is not installed, or not in PATH", "run 'brew install helm' or 'go install helm.sh/helm/v4/cmd/helm@latest'")
 	case err != nil && ctx.Err() != nil:
 		return nil, ctx.Err()
 	case refused:
-		return nil, newError(codeUnconfined, file, "cannot run "+name+": "+refusal.Error(), refusal.Hint)
+		return nil, newError(codeUnconfined, file, "cannot run helm: "+refusal.Error(), refusal.Hint)
 	case err != nil:
-		return nil, newError(codeMissing, file, "cannot run "+name+": "+err.Error(), "put the executable itself in PATH, not a version manager's shim, and make TMPDIR writable")
+		return nil, newError(codeMissing, file, "cannot run helm: "+err.Error(), "put the executable itself in PATH, not a version manager's shim, and make TMPDIR writable")
 	}
-	r.RecordTool(name, c.Identity)
-	return &workspace{Command: c, name: name, reader: r, copied: map[string]bool{}}, nil
+
+	r.RecordTool("helm", c.Identity)
+	return &workspace{Command: c, reader: r, copied: map[string]bool{}}, nil
 }
 
 func newError(code, file, message, hint string) diag.List {
@@ -87,9 +90,13 @@ func (w *workspace) copyFile(from, name string) ([]byte, error) {
 }
 
 func (w *workspace) writeFile(name string, data []byte) error {
+	if w.memory != nil {
+		w.memory.add(name, data)
+	}
 	if w.Command == nil {
 		return nil
 	}
+
 	local, err := filepath.Localize(name)
 	if err != nil {
 		return err
@@ -106,32 +113,32 @@ var outOfMemory = regexp.MustCompile(`fatal error: .*(out of memory|cannot alloc
 // systemFailure matches the errors that the machine causes, and that may not happen again.
 var systemFailure = regexp.MustCompile(`no space left|quota exceeded|too many open files|permission denied|not permitted|cannot allocate|temporarily unavailable|input/output error|read-only file system`)
 
-// generatorInput matches the errors in which kustomize quotes the values of a Secret.
-var generatorInput = regexp.MustCompile(`(?s)loading KV pairs: (literal sources|env source files.*invalid utf8 bytes).*`)
-
-// diagnoseFailure reports a failed run at file, with paths relative to the module.
+// diagnoseFailure reports a failed run of helm at file.
 func (w *workspace) diagnoseFailure(file string, err error) diag.List {
 	message := err.Error()
 	switch {
 	case errors.Is(err, command.ErrTooLarge):
-		return newError("LANG105", file, w.name+": "+message, "look for a loop that generates too much")
+		return newError("LANG105", file, "helm: "+message, "look for a loop that generates too much")
 	case errors.Is(err, command.ErrMemory) || outOfMemory.MatchString(message):
-		return newError(lang.CodeMemory, file, w.name+" exceeded the memory limit", "raise the limit: --memory, or limits.memory in writ.yaml")
+		return newError(lang.CodeMemory, file, "helm exceeded the memory limit", "raise the limit: --memory, or limits.memory in writ.yaml")
 	}
 	_, after, isVerdict := strings.Cut(message, "Error: ")
 	if isVerdict {
 		message = after // warnings come first
 	}
 	message, _, _ = strings.Cut(message, "Use --debug flag")
-	message = generatorInput.ReplaceAllString(message, "loading KV pairs: a generator has an entry that is not KEY=VALUE in UTF-8")
-	root := filepath.Join(w.Dir, moduleDir)
-	message = strings.NewReplacer(root+string(filepath.Separator), "", root, ".").Replace(message[:min(len(message), maxMessage)])
 
-	failure := newError(codeFailed, file, w.name+": "+strings.Join(strings.Fields(message), " "), "")
+	failure := newError(codeFailed, file, "helm: "+tidyMessage(message, filepath.Join(w.Dir, moduleDir)), "")
 	if isVerdict && !systemFailure.MatchString(message) {
 		failure[0].Cause = diag.Refused
 	}
 	return failure
+}
+
+// tidyMessage returns a tool's message on one line, with paths relative to root.
+func tidyMessage(message, root string) string {
+	message = strings.NewReplacer(root+string(filepath.Separator), "", root, ".").Replace(message[:min(len(message), maxMessage)])
+	return strings.Join(strings.Fields(message), " ")
 }
 
 var separator = regexp.MustCompile(`(?m)^---[ \t\r]*(#.*)?$`)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/http"
 	"os"
 	"os/signal"
 	"runtime/debug"
@@ -55,6 +56,8 @@ type Task func(ctx context.Context, p lang.Program, about []byte) (made []byte, 
 // sends to all processes: who asked decides what they end.
 func Main(ctx context.Context, stdin io.Reader, stdout io.Writer, s Service) error {
 	signal.Ignore(os.Interrupt)
+	http.DefaultTransport = offlineTransport{}
+
 	requests, broken := make(chan request), make(chan error, 1)
 	go func() {
 		in := bufio.NewReader(pollable(stdin))
@@ -106,6 +109,13 @@ func Main(ctx context.Context, stdin io.Reader, stdout io.Writer, s Service) err
 			return fmt.Errorf("write evaluation: %w", err)
 		}
 	}
+}
+
+// offlineTransport keeps kustomize's library from downloading a file that package tool overlooked.
+type offlineTransport struct{}
+
+func (offlineTransport) RoundTrip(*http.Request) (*http.Response, error) {
+	return nil, errors.New("programs are evaluated offline")
 }
 
 // place is the module that programs are of, and what is known of it from one

@@ -203,7 +203,8 @@ func start(o Options) (*process, error) {
 // on. When all processors are busy with many programs, each process has its share:
 // more threads than that would only get in each other's way.
 func (o Options) surroundings() []string {
-	env := append(command.Environ(), "GOGC=400")
+	// kustomize's library would run git for a remote base that package tool overlooked.
+	env := append(command.Environ(), "GOGC=400", "GIT_ALLOW_PROTOCOL=none")
 	if o.Still {
 		busy := min(o.Size, cmp.Or(o.Programs, o.Size))
 		env = append(env, fmt.Sprintf("GOMAXPROCS=%d", max(1, runtime.GOMAXPROCS(0)/busy)))

@@ -26,6 +26,7 @@ import (
 func evaluators() map[string]lang.Evaluator {
 	return map[string]lang.Evaluator{
 		"cue": cue.Evaluator{}, "jsonnet": jsonnet.Evaluator{}, "yaml": yaml.Evaluator{}, "shell": shellEvaluator{}, "pid": pidEvaluator{},
+		"download": downloadEvaluator{},
 	}
 }
 

@@ -65,12 +65,12 @@ func TestRefusedBytes(t *testing.T) {
 	deep := strings.Repeat("[", 600) + strings.Repeat("]", 600)
 	for name, c := range map[string]struct{ file, text, code, pos string }{
 		"UTF-8":         {"a.yaml", "a: 1\nbb: \xff\n", "LANG007", "a.yaml:2:5"},
-		"UTF-8 in JSON": {"a.json", "{\n\"a\": \"\xff\"}", "JSON002", "a.json:2:7"},
+		"UTF-8 in JSON": {"a.json", "{\n\"a\": \"\xff\"}", "LANG007", "a.json:2:7"},
 		"depth":         {"a.yaml", deep, "YAML004", "a.yaml:1:502"},
 		"depth in JSON": {"a.json", deep, "JSON001", "a.json:1:502"},
 		"flow depth":    {"a.yaml", strings.Repeat("[", 200000), "YAML003", "a.yaml"},
 		"blocks":        {"a.yaml", strings.Repeat("- ", 200000), "YAML003", "a.yaml"},
-		"surrogate":     {"a.json", `["\ud800"]`, "JSON001", "a.json:1:9"},
+		"surrogate":     {"a.json", `["\ud800"]`, "JSON001", "a.json:1:3"},
 		"control":       {"a.json", "[\"\x01\"]", "JSON001", "a.json:1:3"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"unicode"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -53,8 +52,8 @@ func listFacts(seen []*looked) []*resolve.Facts {
 }
 
 // references warns of references to nothing, of conflicting routes, and of replicas that
-// an autoscaler sets. facts[i] belongs to documents[i].
-func (c *checker) references(documents []render.Document, facts []*resolve.Facts, index *resolve.Index) {
+// an autoscaler sets.
+func (c *checker) references(documents []render.Document, index *resolve.Index) {
 	r := &referrer{services: map[object.Key]bool{}}
 	for _, d := range documents {
 		if api.Service.Is(d.Object) {
@@ -62,17 +61,10 @@ func (c *checker) references(documents []render.Document, facts []*resolve.Facts
 		}
 	}
 
-	widen := sync.OnceValue(func() *resolve.Index { return c.subject.Neighbors.buildIndex(documents, facts) })
 	r.scaled = index.ListScaled()
 	for i, d := range documents {
 		var unresolved []api.Problem
 		r.found, unresolved = index.Check(i)
-		if len(r.found)+len(unresolved) > 0 && c.subject.Neighbors != nil {
-			paths := widen().ListUnresolved(i)
-			r.found = dropResolved(r.found, paths)
-			unresolved = dropResolved(unresolved, paths)
-		}
-
 		for _, p := range unresolved {
 			c.add(finding(Note, d.Object.Key(), d.Origin, p))
 		}

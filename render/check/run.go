@@ -48,8 +48,6 @@ type Subject struct {
 	KubeVersion string
 	// Cache may be nil.
 	Cache *Cache
-	// Neighbors may be nil.
-	Neighbors *Neighbors
 }
 
 // Run checks every document of a bundle. The error says that the check could
@@ -92,7 +90,7 @@ func Run(ctx context.Context, b *render.Bundle, s Subject) (*Report, error) {
 	c.checkWorkloads(b.Documents)
 
 	indexing.Wait()
-	c.references(b.Documents, facts, index)
+	c.references(b.Documents, index)
 
 	result, err := obey(ctx, s.Policies, b.Documents, c.served, c.pods)
 	if err != nil {

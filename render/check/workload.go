@@ -1,9 +1,6 @@
 package check
 
 import (
-	"slices"
-	"sync"
-
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -11,13 +8,9 @@ import (
 	"github.com/writ-dev/writ/render/internal/workload"
 )
 
-// checkWorkloads warns of workloads that cannot work. The neighbors can refute a warning, as
-// with a LimitRange, but they cause none.
+// checkWorkloads warns of workloads that cannot work.
 func (c *checker) checkWorkloads(documents []render.Document) {
 	index := indexWorkloads(documents)
-	widen := sync.OnceValue(func() *workload.Index {
-		return indexWorkloads(slices.Concat(documents, c.subject.Neighbors.Documents))
-	})
 
 	found := make([][]api.Problem, len(documents))
 	each(len(documents), func(i int) {
@@ -27,14 +20,6 @@ func (c *checker) checkWorkloads(documents []render.Document) {
 		}
 
 		found[i] = index.Check(documents[i].Object, isFromPatch)
-		if len(found[i]) == 0 || c.subject.Neighbors == nil {
-			return
-		}
-
-		confirmed := widen().Check(documents[i].Object, isFromPatch)
-		found[i] = slices.DeleteFunc(found[i], func(p api.Problem) bool {
-			return !slices.ContainsFunc(confirmed, func(other api.Problem) bool { return other.Code == p.Code && other.Path == p.Path })
-		})
 	})
 
 	for i, d := range documents {

@@ -3,8 +3,6 @@ package check_test
 import (
 	"strings"
 	"testing"
-
-	"github.com/writ-dev/writ/render/check"
 )
 
 type workloadCase struct {
@@ -180,29 +178,4 @@ func TestDisruptionBudgets(t *testing.T) {
 		{"unknown number of pods", "", []string{daemonSet, budget("minAvailable: 1")}},
 		{"all of an unknown number", "allows no eviction", []string{daemonSet, budget("minAvailable: 100%")}},
 	})
-}
-
-func TestNeighborsRefuteWorkloadWarnings(t *testing.T) {
-	deployment := buildDeployment("web", "", "", "")
-	autoscaler := buildAutoscaler("v2", "")
-	limitRange := manifest("v1", "LimitRange", "r", "spec: {limits: [{type: Container, default: {cpu: 1}}]}")
-
-	for _, c := range []struct {
-		name, neighbor string
-		documents      []string
-		want           int
-	}{
-		{"unrelated", database, []string{deployment, autoscaler}, 1},
-		{"refuting", limitRange, []string{deployment, autoscaler}, 0},
-		{"causing", deployment, []string{autoscaler}, 0},
-	} {
-		neighbors := &check.Neighbors{Documents: bundle(t, flow(t, c.neighbor)...).Documents}
-		report, err := check.Run(t.Context(), bundle(t, flow(t, c.documents...)...), check.Subject{Target: check.Kubernetes, Neighbors: neighbors})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if len(report.Findings) != c.want {
-			t.Errorf("%s: got %q, want %d findings", c.name, lines(report), c.want)
-		}
-	}
 }

@@ -1,12 +1,14 @@
 package editor
 
 import (
-	_ "embed"
 	"encoding/json"
+	"sync"
+
+	"github.com/writ-dev/writ/render"
 )
 
-//go:embed writ.schema.json
-var projectSchema string
-
 // ProjectSchema returns the JSON Schema of writ.yaml.
-func ProjectSchema() json.RawMessage { return json.RawMessage(projectSchema) }
+var ProjectSchema = sync.OnceValue(func() json.RawMessage {
+	text, _ := json.MarshalIndent(render.BuildProjectSchema(), "", "  ") // it has only JSON values
+	return append(text, '\n')
+})

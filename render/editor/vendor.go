@@ -121,7 +121,7 @@ func generateTrees(module fs.FS, project string, languages []render.Language) (t
 	}
 	addFile := func(name, text string) { trees = append(trees, tree{name, map[string][]byte{name: []byte(text)}}) }
 	if exists(module, path.Join(project, render.ProjectFile)) {
-		addFile(path.Join(project, schemaFile), projectSchema)
+		addFile(path.Join(project, schemaFile), string(ProjectSchema()))
 	}
 	if uses(render.CUE, cueLibrary, ".cue") {
 		if !exists(module, cueModule) {

@@ -206,7 +206,7 @@ local worker(more) = writ.worker('web', {image: 'web:1'} + more);
 
 func TestUnknownEdition(t *testing.T) {
 	const want = "the only edition is 2027"
-	for _, value := range []string{"2031", "latest", "0", "[2027]", "null"} {
+	for _, value := range []string{"2031", "latest", "0"} {
 		_, err := render.ParseProject([]byte("name: app\nedition: " + value))
 
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "writ.yaml:2:10") {

@@ -89,11 +89,8 @@ func dropExplained(warnings diag.List, programs []why.Rendering) diag.List {
 // describeProject returns nil if the programs cannot be listed, which loading reports.
 func (l *loader) describeProject(r *Result) *unread.Project {
 	p := &unread.Project{
-		FS: l.root.FS(), Dir: l.subdir, File: l.copyProjectFile(), Settings: l.resolveSettings(), Inputs: l.Inputs,
+		FS: l.root.view.Freeze(), Dir: l.subdir, File: l.copyProjectFile(), Settings: l.resolveSettings(), Inputs: l.Inputs,
 		Policies: l.listSupportPaths(), IsPartial: len(l.Units) > 0,
-	}
-	if _, isStill := p.FS.(*lang.StillFS); !isStill && lang.Edits(p.FS) == nil { // the search lists directories repeatedly
-		p.FS = lang.NewStillFS(l.root.Root.FS().(fs.ReadLinkFS))
 	}
 	p.Exclude = slices.Concat(p.Policies, l.listExcluded(), r.followed.accounted)
 

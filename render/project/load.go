@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io/fs"
 	"os"
 	"path"
 	"slices"
@@ -142,8 +141,8 @@ func (p *Project) newLoader() (*loader, error) {
 	}
 
 	// Discovery and following look at each file several times. The session needs fresh results.
-	if p.isDiscovering() && !p.Prove && lang.Edits(root.FS()) == nil {
-		root.edited = lang.NewStillFS(root.Root.FS().(fs.ReadLinkFS))
+	if p.isDiscovering() && !p.Prove {
+		root.view = root.view.Freeze()
 	}
 	return l, nil
 }

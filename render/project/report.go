@@ -124,13 +124,7 @@ func (x *reporter) finishLoad(ctx context.Context, r *Result, loadErrors []envir
 
 // checkResult returns all findings, with positions relative to the working directory.
 func (x *reporter) checkResult(ctx context.Context, r *Result) (*check.Report, error) {
-	salvages, err := x.salvageBuilds(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-
-	definitions := r.listDefinitions()
-	report, err := x.checkEnvironments(ctx, r, definitions, groupNeighbors(salvages))
+	report, err := x.checkEnvironments(ctx, r, r.listDefinitions())
 	if err != nil {
 		return nil, err
 	}
@@ -140,26 +134,17 @@ func (x *reporter) checkResult(ctx context.Context, r *Result) (*check.Report, e
 	if err := x.explainFindings(ctx, r, report); err != nil {
 		return nil, err
 	}
-	x.addFileWarnings(ctx, r, salvages, report)
+	x.addFileWarnings(ctx, r, report)
 	x.promoteMistakes(r, report)
 	r.nameOwners(report)
 	report.Relocate(locate.From(x.Root))
 	report.Add(x.failures)
-
-	subject := check.Subject{Target: check.Kubernetes, Definitions: definitions, Fallback: x.validateWithoutCRD, Cache: x.options.Cache}
-	salvaged, err := x.checkSalvages(ctx, r, salvages, subject)
-	if err != nil {
-		return nil, err
-	}
-
-	salvaged.Relocate(locate.From(x.Root))
-	addNewFindings(report, salvaged)
 	dropRepeatedWarnings(report)
 	r.filterReport(report)
 	return report, nil
 }
 
-func (x *reporter) checkEnvironments(ctx context.Context, r *Result, definitions []render.Document, neighbors map[string]*check.Neighbors) (*check.Report, error) {
+func (x *reporter) checkEnvironments(ctx context.Context, r *Result, definitions []render.Document) (*check.Report, error) {
 	report := &check.Report{}
 	seen := map[check.Document]bool{}
 	compiler := x.newDependencyCompiler(ctx, x.options.Compile)
@@ -181,7 +166,7 @@ func (x *reporter) checkEnvironments(ctx context.Context, r *Result, definitions
 		found, err := check.Run(ctx, e.DropUnknown().Bundle, check.Subject{
 			Target: target, Environment: e.Spec.Name, KubeVersion: cmp.Or(x.KubeVersion, e.Spec.KubeVersion),
 			Policies: x.policies, Definitions: definitions, Fallback: x.validateWithoutCRD,
-			Cache: x.options.Cache, Neighbors: neighbors[e.Spec.Name],
+			Cache: x.options.Cache,
 		})
 		if err != nil {
 			return nil, x.Locate(err)
@@ -316,7 +301,7 @@ func (x *reporter) explainFindings(ctx context.Context, r *Result, report *check
 }
 
 // addFileWarnings adds the warnings about what was not followed, read or listed.
-func (x *reporter) addFileWarnings(ctx context.Context, r *Result, salvages []*salvage, report *check.Report) {
+func (x *reporter) addFileWarnings(ctx context.Context, r *Result, report *check.Report) {
 	addWarnings(report, r.followed.warnings)
 	addWarnings(report, x.dropIgnored(editor.CheckLibrary(x.root.FS())))
 	addWarnings(report, x.findUnreadSettings())
@@ -330,7 +315,7 @@ func (x *reporter) addFileWarnings(ctx context.Context, r *Result, salvages []*s
 		addWarnings(report, x.findUnreadFiles(ctx, r))
 	}
 	if x.discovery != nil && len(x.Units)+len(x.files) == 0 {
-		addNewFindings(report, x.findUnlisted(r, salvages))
+		addWarnings(report, x.findUnlisted(r, report))
 	}
 }
 

@@ -14,20 +14,24 @@ import (
 
 // findUnlisted warns of the directories and manifests that a kustomization seems to have
 // forgotten. Unlike findUnreadFiles, it works for those that are remote in part, or fail.
-func (l *loader) findUnlisted(r *Result, salvages []*salvage) *check.Report {
+func (l *loader) findUnlisted(r *Result, report *check.Report) diag.List {
 	isRead := map[string]bool{}
 	isIncluded := map[string]bool{} // by another program, or by an entry point
-	record := func(b Build, files []string) {
+	mayDeployAny := false           // a build failed that may name any directory
+
+	for _, b := range r.builds {
+		files := b.listReads()
+		if b.Failed && b.Language == render.Kustomize {
+			outline, _ := new(render.Outliner).Outline(b.Target.Options(l.root.FS(), l.subdir, nil)) // the build reports the error
+			files = outline.Files
+			mayDeployAny = true
+		}
+
+		mayDeployAny = mayDeployAny || isFailedGenerator(b)
 		for _, name := range files {
 			isRead[name] = true
 			isIncluded[name] = isIncluded[name] || !b.EntryPoint.IsZero() || name != l.discovery.added[b.Target.Unit]
 		}
-	}
-	for _, b := range r.builds {
-		record(b, b.listReads())
-	}
-	for _, s := range salvages {
-		record(s.build, s.files)
 	}
 
 	accounted := slices.Concat(r.followed.accounted, l.listSupportPaths())
@@ -36,7 +40,6 @@ func (l *loader) findUnlisted(r *Result, salvages []*salvage) *check.Report {
 	}
 
 	var warnings diag.List
-	mayDeployAny := hasUnfollowedGenerators(r, salvages)
 	for _, name := range slices.Sorted(maps.Keys(isRead)) {
 		if !isIncluded[name] && !mayDeployAny {
 			warnings = append(warnings, unread.FindUnlistedDir(l.root.FS(), name)...)
@@ -46,17 +49,7 @@ func (l *loader) findUnlisted(r *Result, salvages []*salvage) *check.Report {
 		}
 	}
 
-	report := &check.Report{}
-	addWarnings(report, l.dropIgnored(warnings))
-	return report
-}
-
-// hasUnfollowedGenerators reports whether something that was not built may name any directory.
-func hasUnfollowedGenerators(r *Result, salvages []*salvage) bool {
-	for _, s := range salvages {
-		if slices.ContainsFunc(s.documents, func(d render.Document) bool { return isGenerator(d.Object) }) {
-			return true
-		}
-	}
-	return slices.ContainsFunc(r.builds, isFailedGenerator)
+	return slices.DeleteFunc(l.dropIgnored(warnings), func(d diag.Diagnostic) bool {
+		return slices.ContainsFunc(report.Findings, func(f check.Finding) bool { return f.Pos == d.Pos && f.Code == d.Code })
+	})
 }

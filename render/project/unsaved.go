@@ -11,14 +11,14 @@ import (
 // moduleRoot is an open module root whose FS has the unsaved files.
 type moduleRoot struct {
 	*os.Root
-	edited fs.FS
+	view *lang.View
 }
 
-func (r *moduleRoot) FS() fs.FS { return r.edited }
+func (r *moduleRoot) FS() fs.FS { return r.view }
 
 // ApplyUnsaved returns module, the file system of the directory root, overlaid with the
 // files of unsaved that are below root. See [Config.Unsaved].
-func ApplyUnsaved(module fs.FS, root string, unsaved map[string][]byte) fs.FS {
+func ApplyUnsaved(module fs.FS, root string, unsaved map[string][]byte) *lang.View {
 	files := map[string][]byte{}
 	for file, data := range unsaved {
 		if locate.Within(root, file) {

@@ -48,8 +48,6 @@ func (r *resolution) addDirectory(source lang.Value, dir string) {
 			return nil
 		}
 		switch data, err := lang.ReadSource(r.tree.FS, name); {
-		case lang.IsAppleDouble(name):
-			r.warnOfAppleDouble(source.Get("path"), name)
 		case strings.Contains(string(data), skipMarker):
 			r.tree.optedOut[name] = true
 			r.accounted = append(r.accounted, name)

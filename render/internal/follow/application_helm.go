@@ -120,7 +120,7 @@ func (r *resolution) findHelmFile(c *chart, source lang.Value, dir string, file 
 func (r *resolution) expandPattern(pattern string) (names []string) {
 	if inside, ok := r.mapPath(pattern); ok && isPattern(inside) {
 		matches, _ := doublestar.Glob(r.tree.FS, inside, doublestar.WithNoFollow()) // an invalid pattern is reported as a missing file
-		for _, name := range slices.DeleteFunc(matches, lang.IsAppleDouble) {
+		for _, name := range matches {
 			names = append(names, path.Join(r.tree.Prefix, name))
 		}
 	}

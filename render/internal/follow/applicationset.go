@@ -129,7 +129,7 @@ func (v *generatorView) IsEnabled(key string) bool {
 	return data.Get(key).Text == "true"
 }
 
-// walkFiles visits the files below a directory, except those of Git, Writ and macOS.
+// walkFiles visits the files below a directory, except those of Git and Writ.
 func walkFiles(fsys fs.FS, dir string, visit func(name string)) error {
 	return fs.WalkDir(fsys, dir, func(name string, d fs.DirEntry, err error) error {
 		switch {
@@ -137,7 +137,7 @@ func walkFiles(fsys fs.FS, dir string, visit func(name string)) error {
 			return err
 		case d.IsDir() && slices.Contains([]string{".git", lockfile.Dir}, d.Name()):
 			return fs.SkipDir
-		case !d.IsDir() && !lang.IsAppleDouble(name):
+		case !d.IsDir():
 			visit(name)
 		}
 		return nil

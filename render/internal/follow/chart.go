@@ -40,10 +40,6 @@ func (r *resolution) addChart(c chart) *build {
 		c.settings.Values[i] = r.relativize(name)
 	}
 
-	if name := findAppleDouble(r.tree.FS, c.path); name != "" {
-		r.warnOfAppleDouble(r.spec, name)
-	}
-
 	b := r.addBuild(c.path, render.Helm, c.overrides)
 	b.source = c.source
 	c.settings.KubeVersion = cmp.Or(c.settings.KubeVersion, b.target.Settings.Helm.KubeVersion)

@@ -65,13 +65,6 @@ func (r *resolution) addKustomization(s *source, dir string, o lang.Overrides) {
 	}
 	file := findKustomizationFile(r.tree.FS, dir)
 	o.IsFlux, o.Generate = true, file == "" || !s.has(file)
-	for _, name := range o.Files {
-		if o.Generate && lang.IsAppleDouble(name) {
-			r.warnOfAppleDouble(r.spec.Get("path"), name)
-		}
-	}
-
-	o.Files = slices.DeleteFunc(o.Files, lang.IsAppleDouble)
 	if o.Generate && len(o.Files) == 0 {
 		r.warnOfIdle(r.spec.Get("path"), "its source "+s.name+" has no manifest in "+dir, "check the path, and what the source ignores")
 	}

@@ -56,7 +56,7 @@ func TestProjectTopic(t *testing.T) {
 	_, example, _ := strings.Cut(projectTopic().Long, "\n\n")
 	example, _, _ = strings.Cut(example, "\n\n")
 	p, err := render.ParseProject([]byte(example))
-	if err != nil || len(p.Units) != 5 || len(p.Environments) != 3 {
+	if err != nil || len(p.Units) != 2 || len(p.Environments) != 2 {
 		t.Errorf("%+v, %v", p, err)
 	}
 }

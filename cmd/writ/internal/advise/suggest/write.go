@@ -217,7 +217,7 @@ func (e edit) apply(data []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%s is not UTF-8", e.file)
 	}
 
-	text := strings.TrimPrefix(string(data), "\uFEFF")
+	text := string(lang.DecodeText(data))
 	mark := string(data[:len(data)-len(text)])
 	for _, step := range e.steps {
 		source := declare.Scan(e.file, text)

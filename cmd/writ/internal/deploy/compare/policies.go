@@ -92,6 +92,6 @@ func (m *member) digestPolicy(name string) string {
 		return ""
 	}
 
-	text := strings.ReplaceAll(string(data), "\r\n", "\n")
+	text := string(lang.ConvertToLF(data))
 	return "sha256:" + lang.Digest([]byte(text))[:12]
 }
