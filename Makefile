@@ -23,7 +23,7 @@ up: ## Run the guestbook until Ctrl-C.
 	$(GO) run ./cmd/writ up examples/guestbook
 
 # Each test declares its suite, and finds the programs that it needs in WRIT_BIN: see
-# nodeagent/testenv. These variables work with the target of every suite:
+# internal/testenv. These variables work with the target of every suite:
 #   PACKAGES=./apply    runs only the tests of some packages.
 #   RUN=TestApply/gate  runs only the matching tests or scripts.
 #   ON_RELEASE=1        runs the scripts with the binary of the last release.
@@ -192,10 +192,11 @@ docs: ## Regenerate the references of the manual.
 	$(GO) run ./cmd/writ docs std --out docs/library.md
 
 .PHONY: lint
-lint: ## gofmt, go vet, staticcheck, and the versions of shared modules.
+lint: ## gofmt, go vet, go fix, staticcheck, and the versions of shared modules.
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); echo "gofmt: the files above are not formatted"; exit 1; }
 	.ci/modules.sh
 	$(GO) vet -tags clientset $(PACKAGES)
+	$(GO) fix -diff -tags clientset $(PACKAGES)
 	cd .ci/tools && $(GO) vet ./... && $(GO) tool staticcheck ./... && $(GO) test ./testreport
 	$(GO) tool -modfile=.ci/tools/go.mod staticcheck -tags clientset $(PACKAGES)
 
@@ -451,7 +452,7 @@ bench-idle: build $(BIN)/writ-$(RELEASE) ## Measure an idle server beside that o
 
 .PHONY: bench-nodes
 bench-nodes: kubectl $(WEED) ## Measure containerd and the pod network (needs root, micromamba and containerd).
-	$(GO) test -p 1 -run '^$$' -bench 'PodStart|TunnelThroughput' -benchtime 100x ./nodeagent/runtime/containerd ./nodeagent/network
+	$(GO) test -p 1 -run '^$$' -bench 'PodStart|TunnelThroughput' -benchtime 100x ./nodeagent/runtime/containerd ./nodeagent/internal/network
 	$(GO) test -run '^$$' -bench Reclaim -benchtime 1x ./nodeagent
 	$(GO) test -run '^$$' -bench 'Revocation|AgentMemory|VolumeBackup|Ingress' $(SYSTEMTEST)
 

@@ -10,21 +10,17 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/writ-dev/writ/cluster/controllers"
+
 	"github.com/google/go-cmp/cmp"
 	"sigs.k8s.io/yaml"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
-	dependencies "github.com/writ-dev/writ/cluster/controllers/dependency"
-	deployments "github.com/writ-dev/writ/cluster/controllers/deployment"
-	"github.com/writ-dev/writ/cluster/controllers/endpoint"
-	"github.com/writ-dev/writ/cluster/controllers/gc"
-	"github.com/writ-dev/writ/cluster/controllers/replicaset"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/registry"
-	"github.com/writ-dev/writ/cluster/scheduler"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -136,7 +132,7 @@ func newRunningWorld(t *testing.T) *world {
 	if _, err := w.system.Create(t.Context(), node); err != nil {
 		t.Fatal(err)
 	}
-	for _, start := range []func(controller.Env) (*controller.Controller, error){dependencies.New, deployments.New, replicaset.New, endpoint.New, gc.New, scheduler.New} {
+	for _, start := range controllers.Select("dependency", "deployment", "replicaset", "slices", "gc", "scheduler") {
 		c, err := start(controller.Env{Client: w.registry.As(registry.System)})
 		if err != nil {
 			t.Fatal(err)

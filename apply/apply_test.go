@@ -14,6 +14,8 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/writ-dev/writ/apply"
@@ -21,9 +23,9 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/registry"
 	"github.com/writ-dev/writ/cluster/store"
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -134,7 +136,7 @@ func bundle(t testing.TB, docs ...string) *render.Bundle {
 
 func bundleIn(t testing.TB, namespace string, docs ...string) *render.Bundle {
 	t.Helper()
-	b, err := render.Render(t.Context(), render.Options{
+	b, err := frontend.Render(t.Context(), render.Options{
 		Namespace:  namespace,
 		FS:         fstest.MapFS{"app.json": {Data: []byte(strings.Join(docs, "\n"))}},
 		Entry:      "app.json",
@@ -816,7 +818,7 @@ func TestLibraryAppsHaveNoFalseDiff(t *testing.T) {
 			// One app depends on another namespace, which takes rights there.
 			w.user = w.registry.As(registry.User{Name: "alice", Groups: []string{"system:masters"}})
 			w.create(`{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"shop"}}`)
-			b, err := render.Render(t.Context(), render.Options{FS: root.FS(), Entry: name + "/app.cue", Inputs: inputs})
+			b, err := frontend.Render(t.Context(), render.Options{FS: root.FS(), Entry: name + "/app.cue", Inputs: inputs})
 			if err != nil {
 				t.Fatal(err)
 			}

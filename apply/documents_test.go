@@ -17,7 +17,7 @@ func TestInputsOfOlderRecords(t *testing.T) {
 		_ = w.Close()
 		r := Revision{ReleaseRevision: &api.ReleaseRevision{}}
 		r.Spec.Inputs, r.Spec.Documents = map[string]string{"pw": "made-up"}, packed.Bytes()
-		b, err := r.Bundle()
+		b, err := r.LoadBundle(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}

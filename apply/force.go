@@ -3,8 +3,8 @@ package apply
 import (
 	"slices"
 
+	"github.com/writ-dev/writ/internal/pathexpr"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/pathexpr"
 )
 
 // forceAll is the entry of Options.ForceFields that resolves every conflict.

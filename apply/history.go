@@ -89,9 +89,6 @@ func formatRevisions(history []Revision) string {
 	return "available revisions: " + strings.Join(numbers, ", ")
 }
 
-// Bundle calls [Revision.LoadBundle] with [context.Background].
-func (r Revision) Bundle() (*render.Bundle, error) { return r.LoadBundle(context.Background()) }
-
 // LoadBundle returns the revision's documents. They have no source positions, and
 // Secrets have no values. The documents of a large release are stored separately, so
 // LoadBundle may read from the cluster.

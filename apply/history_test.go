@@ -26,7 +26,7 @@ func (w *world) rollback(number int64) (*apply.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	b, err := r.Bundle()
+	b, err := r.LoadBundle(w.t.Context())
 	if err != nil {
 		return nil, err
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/apply/internal/custody"
-	"github.com/writ-dev/writ/cluster/access"
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
 )
@@ -63,14 +63,12 @@ func adviseOnMove(d custody.Departure, next *render.Bundle) string {
 	if !d.IsRenamed || !isDeclared {
 		return "copy the data first; for a database, use 'writ dump' and 'writ load' (docs/databases.md)"
 	}
-	if _, isNamed := next.Find(successor.Key()); isNamed {
+	if successor.Tenancy == api.InstanceNamed {
 		return fmt.Sprintf("name the instance %q instead of %q", old.Name, successor.Name)
 	}
 
 	kept := *old
-	if declared := access.ReadDeclaration(dependency.Object); declared != nil {
-		kept.Spec.Params = declared.Spec.Params
-		kept.Spec.DeletionPolicy = declared.Spec.DeletionPolicy
-	}
+	kept.Spec.Params = successor.Spec.Params
+	kept.Spec.DeletionPolicy = successor.Spec.DeletionPolicy
 	return fmt.Sprintf("write use: %q in the dependency, in place of its class and the instance's settings, and add %s", old.Name, render.FormatInstance(&kept, dependency.Origin.Pos.File))
 }

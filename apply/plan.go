@@ -219,8 +219,7 @@ type ObjectPlan struct {
 	NeededBy []object.Key `json:"neededBy,omitempty"`
 	// Unbinds is set on a pruned Dependency that old pods keep. New pods do not get its variables.
 	Unbinds bool `json:"unbinds,omitempty"`
-	// StopsDeclaring is set on a pruned Dependency that old pods keep while the settings of its
-	// shared instance change. Until it is deleted, it only uses that instance.
+	// StopsDeclaring is set only in the plan files of earlier versions, and has no effect.
 	StopsDeclaring bool `json:"stopsDeclaring,omitempty"`
 	// LeftBy is set on a pruned ReplicaSet. It names the Deployment whose new selector
 	// leaves it behind.

@@ -26,10 +26,6 @@ type Closure struct {
 	Released []api.ProvisionedObject `json:"released,omitempty"`
 }
 
-// RetainData marks the released claims as retained, as they are when another provider
-// takes the place of their instance.
-func (c *Closure) RetainData() { c.Released = access.RetainClaims(c.Released) }
-
 // findHolder returns the key of the closure's Dependency or ServiceInstance.
 func (c *Closure) findHolder() object.Key {
 	namespace, name, _ := strings.Cut(cmp.Or(c.Dependency, c.Instance), "/")

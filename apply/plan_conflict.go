@@ -12,8 +12,8 @@ import (
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/ownership"
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/shellword"
 )
 
 // Conflict is a field that the bundle sets and that another field manager has set to a

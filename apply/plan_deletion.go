@@ -11,7 +11,6 @@ import (
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/lang/diag"
 )
 
 // The order of deletions. Most go with the commit, some before it, and some only
@@ -42,9 +41,7 @@ func (p *planner) deferUsed(ctx context.Context, doomed []*item) error {
 		return it.Action != Unchanged && slices.ContainsFunc(api.Workloads, func(k api.Kind) bool { return hasKind(it.Key, k) })
 	})
 	if rollsOut {
-		if err := p.deferInstances(doomed); err != nil {
-			return err
-		}
+		p.deferInstances(doomed)
 	}
 
 	holdsDeferred := map[object.Key]bool{}
@@ -70,21 +67,13 @@ func (p *planner) deferUsed(ctx context.Context, doomed []*item) error {
 }
 
 // deferInstances defers the declarations with which Writ's server deletes claims, and the
-// classes, which cannot go before them. It refuses a deletion that cannot wait.
-func (p *planner) deferInstances(doomed []*item) error {
-	var errs diag.List
+// classes, which cannot go before them.
+func (p *planner) deferInstances(doomed []*item) {
 	isAnyDeferred := false
 	for _, it := range doomed {
-		if it.Action != Delete || !p.deletesInstanceData(it.live) {
-			continue
-		}
-
-		why := p.explainEarlyDeletion(findDependency(it.live), doomed)
-		if why == "" {
+		if it.Action == Delete && p.deletesInstanceData(it.live) {
 			it.deferDeletion()
 			isAnyDeferred = true
-		} else if !it.Deferred {
-			errs = append(errs, p.checkEarlyDeletion(it, why)...)
 		}
 	}
 
@@ -93,7 +82,6 @@ func (p *planner) deferInstances(doomed []*item) error {
 			it.deferDeletion()
 		}
 	}
-	return errs.Err()
 }
 
 // deletesInstanceData reports whether a pruned object declares an instance that takes claims with it.
@@ -106,45 +94,6 @@ func (p *planner) deletesInstanceData(live object.Object) bool {
 	isDeleted := func(o api.ProvisionedObject) bool { return o.Kind == api.PersistentVolumeClaim.Kind && !o.Retained }
 	keepsInstance := func(it *item) bool { return access.ReadInstanceKey(it.doc) == d.Key() }
 	return slices.ContainsFunc(readClosure(live), isDeleted) && !slices.ContainsFunc(p.items, keepsInstance)
-}
-
-// explainEarlyDeletion says why a pruned Dependency would hold back its consumer's new
-// pods if it stayed during the rollout, or returns "".
-func (p *planner) explainEarlyDeletion(d *api.Dependency, doomed []*item) string {
-	if d == nil {
-		return "" // a ServiceInstance holds back no pods
-	}
-
-	consumer := access.ConsumerKey(d)
-	isConsumerDeleted := slices.ContainsFunc(doomed, func(it *item) bool { return it.Key == consumer && it.Action == Delete })
-	if d.Spec.Start == "ready" && d.Status.Phase != access.Ready && !isConsumerDeleted {
-		return "it has start: ready and is not ready"
-	}
-
-	for _, it := range p.items {
-		next := findDependency(it.doc)
-		isMounted := next != nil && next.Spec.HasBindingFiles() && givesAccessTo(it.doc, consumer)
-		if isMounted && access.NameBinding(next) == access.NameBinding(d) {
-			return "Dependency " + next.Name + " takes its bindingName"
-		}
-	}
-	return ""
-}
-
-// checkEarlyDeletion refuses to delete data that a rollback would need. It only warns in
-// a rollback, whose documents nobody can change, and about an instance that no revision has.
-func (p *planner) checkEarlyDeletion(it *item, why string) diag.List {
-	message := "the deletion of its data cannot wait until the release is ready, because " + why
-	isUnrecorded := p.release.IsIncomplete() && p.release.Previous[it.Key].IsZero()
-	if p.options.Rollback > 0 || isUnrecorded {
-		p.warnOnce(it.Key.String() + ": " + message)
-		return nil
-	}
-
-	return diag.List{{
-		Code: "DELETES", Object: it.Key.String(), Message: message + "; a rollback would get an empty instance",
-		Hint: "first apply it with deletionPolicy: retain; then remove it, and delete its claims when you no longer need them",
-	}}
 }
 
 // staysDeferred reports whether a deletion that an earlier apply has deferred must still wait.

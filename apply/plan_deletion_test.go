@@ -1,9 +1,11 @@
 package apply_test
 
 import (
-	"fmt"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/writ-dev/writ/cluster/api"
 
 	"github.com/writ-dev/writ/apply"
 )
@@ -31,14 +33,14 @@ func TestInstanceDataOutlastsRollout(t *testing.T) {
 	old, next := deployment("web", "web:1", ""), deployment("web", "web:2", "")
 
 	for name, c := range map[string]struct {
-		fields  string
-		after   []string
-		refusal string
+		fields     string
+		after      []string
+		isDeferred bool
 	}{
-		"unready":          {gated, []string{next}, "start: ready"},
-		"name taken":       {named, []string{next, formatInstanceDependency("main", named)}, "bindingName"},
-		"no rollout":       {gated, []string{old}, ""},
-		"consumer removed": {gated, []string{deployment("other", "web:2", "")}, ""},
+		"unready":          {gated, []string{next}, true},
+		"name taken":       {named, []string{next, formatInstanceDependency("main", named)}, true},
+		"no rollout":       {gated, []string{old}, false},
+		"consumer removed": {gated, []string{deployment("other", "web:2", "")}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
@@ -47,14 +49,13 @@ func TestInstanceDataOutlastsRollout(t *testing.T) {
 			w.apply(bundle(t, append(buildInstanceClass(), old, db)...))
 
 			after := bundle(t, append(buildInstanceClass(), c.after...)...)
-			_, err := apply.Compute(t.Context(), w.user, after, apply.Options{Release: "app"})
-			if (err != nil) != (c.refusal != "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
-				t.Fatalf("got %v, want the refusal %q", err, c.refusal)
-			}
+			p := w.plan(after)
 
-			// The refusal's hint works.
-			w.apply(bundle(t, append(buildInstanceClass(), old, strings.Replace(db, `"delete"`, `"retain"`, 1))...))
-			w.plan(after)
+			instance := api.ServiceInstanceKind.Key("default", "db")
+			i := slices.IndexFunc(p.Objects, func(o apply.ObjectPlan) bool { return o.Key == instance && o.Action == apply.Delete })
+			if i < 0 || p.Objects[i].Deferred != c.isDeferred {
+				t.Errorf("want the deletion of %s, deferred: %t; got %+v", instance, c.isDeferred, p.Objects)
+			}
 		})
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/pathexpr"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/pathexpr"
 	"github.com/writ-dev/writ/render/annotation"
 )
 

@@ -2,11 +2,15 @@ package apply_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -35,11 +39,13 @@ func (c *readCounter) List(ctx context.Context, k api.Kind, o api.ListOptions) (
 	return list, err
 }
 
-// unindexedServer rejects api.FieldRefersTo, as the release 558b6727 does.
+// unindexedServer forbids api.FieldRefersTo, so that a plan lists whole kinds.
 type unindexedServer struct{ api.Client }
 
 func (c unindexedServer) List(ctx context.Context, k api.Kind, o api.ListOptions) (*api.List, error) {
-	o.FieldSelector = strings.ReplaceAll(o.FieldSelector, api.FieldRefersTo, "unknown")
+	if strings.Contains(o.FieldSelector, api.FieldRefersTo) {
+		return nil, apierrors.NewForbidden(schema.GroupResource{Resource: k.Resource}, "", errors.New("no selectors"))
+	}
 	return c.Client.List(ctx, k, o)
 }
 

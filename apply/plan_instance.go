@@ -46,7 +46,7 @@ func (p *planner) checkRemovedInstances(others []object.Object) error {
 		}
 
 		for _, it := range p.items {
-			if d := findDependency(it.doc); access.InstanceKey(d) == removed.Key && d.Spec.Target.Use != "" {
+			if d := findDependency(it.doc); access.InstanceKey(d) == removed.Key {
 				errs = append(errs, diag.Diagnostic{
 					Code: api.CodeInstance, Pos: it.Pos, Object: it.Key.String(),
 					Message: "uses the instance " + removed.Key.Name + ", which is no longer declared",

@@ -70,7 +70,6 @@ func (p *planner) planOrder(ctx context.Context) (err error) {
 		it := items[d.Key]
 		it.deferDeletion()
 		it.NeededBy, it.Unbinds = d.NeededBy, d.IsUnbound
-		it.StopsDeclaring = d.StopsDeclaring
 
 		if namespace := items[api.Namespace.Key("", d.Key.Namespace)]; namespace != nil {
 			namespace.deferDeletion()

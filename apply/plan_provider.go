@@ -3,7 +3,6 @@ package apply
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/writ-dev/writ/apply/internal/custody"
 	"github.com/writ-dev/writ/apply/internal/lower"
@@ -68,26 +67,6 @@ func (p *planner) listProviderChanges(plan *Plan) (changes []ProviderChange) {
 		changes = append(changes, *change)
 	}
 	return changes
-}
-
-// DescribeRenamedInstance returns a phrase that follows the name of an added Dependency, if
-// it takes the place of a removed Dependency on another instance. Otherwise it returns "".
-//
-// Deprecated: Use [CompareData], which finds all the data that a change leaves behind.
-func DescribeRenamedInstance(added object.Object, removed []object.Object) string {
-	var names []string
-	for _, d := range custody.Compare(removed, []object.Object{added}) {
-		i := slices.IndexFunc(removed, func(o object.Object) bool { return o.Key() == d.Store.Source })
-		if len(d.Successors) > 0 {
-			names = append(names, lower.TrimBindingPrefix(removed[i]))
-		}
-	}
-
-	if len(names) == 0 {
-		return ""
-	}
-	slices.Sort(names)
-	return "does not use the instance of " + strings.Join(names, " or ") + ", which is removed; if it is a new name for that, data does not move"
 }
 
 // findProviderChange returns a change of provider for a workload, or nil.

@@ -182,7 +182,7 @@ func (p *planner) dryRunWaves(ctx context.Context, positions map[object.Key]int,
 	}
 	planned := &Plan{Stages: p.stages}
 	err := p.dryRunStage(ctx, slices.DeleteFunc(slices.Clone(p.items), func(it *item) bool {
-		return !it.Action.isWrite() || (it.Deferred && !it.StopsDeclaring) || positions[it.Key] > last && !planned.isPrepared(it.Key)
+		return !it.Action.isWrite() || it.Deferred || positions[it.Key] > last && !planned.isPrepared(it.Key)
 	}))
 	if err == nil || errors.Is(err, errMoved) {
 		return err

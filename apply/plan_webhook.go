@@ -9,7 +9,7 @@ import (
 	"github.com/writ-dev/writ/apply/internal/webhook"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/sleep"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // A webhook of the release that is down would refuse the dry run of the plan that repairs it.

@@ -70,9 +70,6 @@ func refusal(err error, items []*item) error {
 	if len(causesOf(err)) == 0 && apierrors.IsRequestEntityTooLargeError(err) {
 		return diag.List{{Code: "SIZE", Message: fmt.Sprintf("the release and its history do not fit in one transaction: %v", err), Hint: "split it into several releases"}}
 	}
-	if strings.Contains(err.Error(), `decode transaction: json: unknown field "fieldManager"`) {
-		return diag.List{{Code: "SERVER", Message: "the server is too old for server-side apply in transactions", Hint: "upgrade 'writ server' first"}}
-	}
 	var list diag.List
 	for _, c := range causesOf(err) {
 		if c.operation < 0 || c.operation >= len(items) {

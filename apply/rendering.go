@@ -11,7 +11,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/lang/pathexpr"
+	"github.com/writ-dev/writ/internal/pathexpr"
 	"github.com/writ-dev/writ/render"
 )
 

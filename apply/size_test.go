@@ -14,7 +14,7 @@ import (
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -57,7 +57,7 @@ func TestSizeLimitAtPlanTime(t *testing.T) {
 }
 
 func TestRevisionWithoutDocuments(t *testing.T) {
-	if b, err := (apply.Revision{ReleaseRevision: &api.ReleaseRevision{}}).Bundle(); err == nil {
+	if b, err := (apply.Revision{ReleaseRevision: &api.ReleaseRevision{}}).LoadBundle(t.Context()); err == nil {
 		t.Errorf("read %d documents from a revision that has none", len(b.Documents))
 	}
 }

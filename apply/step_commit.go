@@ -140,7 +140,7 @@ func (r *Run) dividePlan(ctx context.Context) (*record.Release, error) {
 			r.canaryObjects = append(r.canaryObjects, o)
 		case isInWave && o.Action.isWrite() && !o.Deferred:
 			r.waves[wave] = append(r.waves[wave], o)
-			retained[o.Key] = o.Unbinds || o.StopsDeclaring
+			retained[o.Key] = o.Unbinds
 		case retained[o.Key] && o.Deferred:
 		case o.Action == Unchanged && o.isExpiring(): // it may be gone by then
 		default:

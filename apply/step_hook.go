@@ -267,18 +267,3 @@ func deleteSucceeded(ctx context.Context, hooks []*hookStep) (err error) {
 	}
 	return err
 }
-
-// RunPostHooks runs the post-apply hooks of a plan that was applied with
-// [HookOptions.DeferPost]. It does not wait for the release to be ready. Until it
-// succeeds, every plan for the same documents includes these hooks.
-func RunPostHooks(ctx context.Context, c api.Client, p *Plan, o CommitOptions) error {
-	r := NewRun(c, p, RunOptions{CommitOptions: o})
-	if err := r.journal.open(); err != nil {
-		return err
-	}
-	r.journal.revision = r.journal.next.Revision
-
-	_, post := p.findHookPhases()
-	r.steps = r.listHookSteps(PhasePost, post)
-	return r.executePhase(ctx, PhasePost)
-}

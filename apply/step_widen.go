@@ -8,7 +8,6 @@ import (
 	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/request"
-	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/ownership"
@@ -122,28 +121,20 @@ func (r *Run) widenObject(o ObjectPlan, live object.Object) (_ ObjectPlan, err e
 		r.narrowings = append(r.narrowings, ObjectPlan{Key: o.Key, Action: Update, Base: o.Base, Object: o.Object, Ignored: o.Ignored})
 		o.Object, err = order.KeepPorts(o.Object, live, o.KeptPorts, !r.Plan.Target.ServesWritKinds())
 
-	case (o.Unbinds || o.StopsDeclaring) && o.Action == Delete && api.DependencyKind.Is(live):
+	case o.Unbinds && o.Action == Delete && api.DependencyKind.Is(live):
 		return planRetirement(o, live)
 	}
 	return o, err
 }
 
-// planRetirement turns the deletion of a Dependency into the update that Unbinds and StopsDeclaring ask for.
+// planRetirement turns the deletion of a Dependency into the update that Unbinds asks for.
 func planRetirement(o ObjectPlan, live object.Object) (ObjectPlan, error) {
 	doc, err := ownership.ExtractApplied(api.DependencyKind, live, api.ManagerApply)
 	if err != nil {
 		return o, err
 	}
 
-	if o.Unbinds {
-		order.Unbind(doc)
-	}
-	if declared := access.ReadDeclaration(live); o.StopsDeclaring && declared != nil {
-		if err := order.RemoveDeclaration(doc, declared); err != nil {
-			return o, err
-		}
-	}
-
+	order.Unbind(doc)
 	o.Action, o.Deferred = Update, false
 	o.Object, err = object.FromTree(doc)
 	return o, err

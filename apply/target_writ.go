@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -20,10 +22,37 @@ func (writBackend) servesWritKinds() bool                { return true }
 func (writBackend) getInlineLimit() int                  { return 3 << 20 }
 func (writBackend) trustsRecord(object.Key, string) bool { return true }
 func (writBackend) compileBundle(ctx context.Context, p *planner) error {
-	if err := p.checkFeatures(ctx); err != nil {
+	if err := checkProtocol(ctx, p.client); err != nil && len(p.bundle.Documents) > 0 { // every member can delete
 		return err
 	}
-	return p.expandStoredOperators(ctx)
+	if err := p.expandStoredOperators(ctx); err != nil {
+		return err
+	}
+	return p.joinInstances(ctx)
+}
+
+// A ProtocolReader is a client that can tell the protocol levels of the members of Writ's cluster.
+type ProtocolReader interface {
+	ReadProtocol(context.Context) (*api.ProtocolReport, error)
+}
+
+// checkProtocol refuses to write to Writ's cluster while a server or an agent is older than
+// this client, because that member might drop or ignore a part of what is written.
+func checkProtocol(ctx context.Context, c api.Client) error {
+	reader, ok := c.(ProtocolReader)
+	if !ok {
+		return nil
+	}
+
+	report, err := reader.ReadProtocol(ctx)
+	if err != nil {
+		return err
+	}
+	if err := report.Check(); err != nil {
+		message, hint, _ := strings.Cut(err.Error(), "; ")
+		return diag.List{{Code: api.CodeUpgradeNeeded, Message: message, Hint: hint}}
+	}
+	return nil
 }
 
 func (writBackend) orderItems(items []*item)     { moveClassesFirst(items) }

@@ -3,7 +3,7 @@ package lang
 import (
 	"slices"
 
-	"github.com/writ-dev/writ/lang/pathexpr"
+	"github.com/writ-dev/writ/internal/pathexpr"
 )
 
 // Descend follows the first step of a path, which may be a selector such as [name=web].

@@ -20,3 +20,14 @@ func DigestReads(reads []Read, inputs map[string]string) string {
 	}
 	return Digest([]byte(b.String()))
 }
+
+// MergeReads returns all reads with those of others, sorted by file.
+func MergeReads(all, others []Read) []Read {
+	for _, r := range others {
+		i, found := slices.BinarySearchFunc(all, r, func(a, b Read) int { return strings.Compare(a.File, b.File) })
+		if !found {
+			all = slices.Insert(slices.Clone(all), i, r)
+		}
+	}
+	return all
+}

@@ -6,8 +6,6 @@
 // standard library, and its declared inputs; no environment, clock, random
 // source or network. Every file read is recorded, so that a result can be
 // cached and proven.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package lang
 
 import (

@@ -13,9 +13,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 func TestCanonicalNumber(t *testing.T) {

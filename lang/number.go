@@ -2,7 +2,6 @@ package lang
 
 import (
 	"fmt"
-	"math/big"
 	"strconv"
 	"strings"
 )
@@ -68,11 +67,6 @@ func FormatDecimal(negative bool, digits string, exponent int) (string, error) {
 		return sign + digits[:point] + "." + digits[point:], nil
 	}
 	return sign + "0." + strings.Repeat("0", -point) + digits, nil
-}
-
-// FormatInt is the canonical text of an integer.
-func FormatInt(i *big.Int) (string, error) {
-	return FormatDecimal(i.Sign() < 0, new(big.Int).Abs(i).String(), 0)
 }
 
 func shorten(s string) string {

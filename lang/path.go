@@ -6,7 +6,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/writ-dev/writ/lang/pathexpr"
+	"github.com/writ-dev/writ/internal/pathexpr"
 )
 
 // JoinField extends a path by a member: ".spec" and "replicas" make

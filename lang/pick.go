@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/internal/pathexpr"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/pathexpr"
 )
 
 // Pick is At for a path that a person gave: where there is nothing, the error

@@ -12,8 +12,8 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // hasExactCounts is false where directories have no Mark, and are also listed to check letter case.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/nodeagent/network"
+	"github.com/writ-dev/writ/nodeagent/internal/network"
 )
 
 // accessReport serves what the packet rules counted, told by workload and

@@ -1,6 +1,6 @@
 // Package nodeagent runs the pods of one node: it registers the node, watches
 // what is bound to it, hands each pod to a worker (nodeagent/pod), and keeps
-// the node's network and names (nodeagent/network, nodeagent/dns) at what the
+// the node's network and names (nodeagent/internal/network, nodeagent/internal/dns) at what the
 // cluster granted.
 //
 // Invariants: a pod's containers start only after its grants are in the packet
@@ -14,8 +14,6 @@
 // process die instead, the kernel takes network, rules and containers with it.
 // With Options.KeepPods they stay in both cases, and the next Run adopts them,
 // unless the context's cause is ErrShutdown.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package nodeagent
 
 import (
@@ -33,12 +31,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/nodeagent/console"
+	"github.com/writ-dev/writ/nodeagent/internal/console"
 	"github.com/writ-dev/writ/nodeagent/internal/dataplane"
 	"github.com/writ-dev/writ/nodeagent/internal/localvolume"
 	"github.com/writ-dev/writ/nodeagent/internal/logarchive"
-	"github.com/writ-dev/writ/nodeagent/logs"
-	"github.com/writ-dev/writ/nodeagent/network"
+	"github.com/writ-dev/writ/nodeagent/internal/logs"
+	"github.com/writ-dev/writ/nodeagent/internal/network"
 	"github.com/writ-dev/writ/nodeagent/pod"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )

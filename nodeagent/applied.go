@@ -11,7 +11,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/affinity"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/sleep"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 const (

@@ -19,12 +19,12 @@ import (
 	"github.com/writ-dev/writ/cluster/affinity"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd/containerdtest"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 func (c *cluster) openRuntime(images *image.Store) (runtime.Runtime, error) {

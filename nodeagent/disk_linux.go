@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/diskspace"
+	"github.com/writ-dev/writ/internal/diskspace"
 )
 
 // isDiskLow reports whether less than 5% of a file system's space or inodes are

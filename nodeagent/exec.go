@@ -10,9 +10,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/writ-dev/writ/internal/stream"
 	"github.com/writ-dev/writ/nodeagent/pod"
 	"github.com/writ-dev/writ/nodeagent/runtime"
-	"github.com/writ-dev/writ/nodeagent/stream"
 )
 
 // exec runs a command in a container.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/writ-dev/writ/cluster/sleep"
+	"github.com/writ-dev/writ/internal/sleep"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 

@@ -19,9 +19,9 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 func admitAll(http.ResponseWriter, *http.Request) bool { return true }

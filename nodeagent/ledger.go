@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/sleep"
-	"github.com/writ-dev/writ/nodeagent/network"
+	"github.com/writ-dev/writ/internal/sleep"
+	"github.com/writ-dev/writ/nodeagent/internal/network"
 )
 
 const (

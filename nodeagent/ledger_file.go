@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 const ledgerFormat = "writ.dev/traffic/v1"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/nodeagent/network"
+	"github.com/writ-dev/writ/nodeagent/internal/network"
 )
 
 func TestLedgerAttributesRemovedEdges(t *testing.T) {

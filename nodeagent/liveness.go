@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/writ-dev/writ/nodeagent/network"
+	"github.com/writ-dev/writ/nodeagent/internal/network"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/nodeagent/logs"
+	"github.com/writ-dev/writ/nodeagent/internal/logs"
 )
 
 type logOwnerClient struct {

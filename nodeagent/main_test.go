@@ -27,12 +27,12 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/registry"
 	"github.com/writ-dev/writ/cluster/store"
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd/containerdtest"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // scratchEnv names the directory that holds the image store of the first run.

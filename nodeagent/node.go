@@ -22,9 +22,8 @@ import (
 
 	"github.com/writ-dev/writ/cluster/affinity"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/feature"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/sleep"
+	"github.com/writ-dev/writ/internal/sleep"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
@@ -205,7 +204,7 @@ func (n *node) object() (*corev1.Node, error) {
 		Status: corev1.NodeStatus{
 			Capacity: resources, Allocatable: allocatable,
 			Addresses:        n.listAddresses(),
-			DeclaredFeatures: feature.ListNames(),
+			DeclaredFeatures: api.DeclareProtocol(),
 			DaemonEndpoints:  corev1.NodeDaemonEndpoints{KubeletEndpoint: corev1.DaemonEndpoint{Port: int32(number)}},
 			Conditions: []corev1.NodeCondition{{
 				Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "AgentReady",

@@ -2,7 +2,7 @@
 
 package nodeagent
 
-import "github.com/writ-dev/writ/nodeagent/network"
+import "github.com/writ-dev/writ/nodeagent/internal/network"
 
 // inspect is never reached: the network does not open.
 func inspect() (machine, error) { return machine{}, network.ErrUnsupported }

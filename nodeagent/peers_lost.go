@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/affinity"
-	"github.com/writ-dev/writ/cluster/sleep"
-	"github.com/writ-dev/writ/nodeagent/network"
+	"github.com/writ-dev/writ/internal/sleep"
+	"github.com/writ-dev/writ/nodeagent/internal/network"
 )
 
 const (

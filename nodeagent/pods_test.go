@@ -20,9 +20,9 @@ import (
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/nodeagent/pod"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 func (c *cluster) must(err error) {

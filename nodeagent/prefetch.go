@@ -15,8 +15,7 @@ import (
 
 const maxPrefetchBytes = 16 << 20
 
-// servePrefetch prepares the node for a pod whose volume is to move here. It never
-// answers 404, by which the server recognizes an older agent.
+// servePrefetch prepares the node for a pod whose volume is to move here.
 func (a *agent) servePrefetch(w http.ResponseWriter, r *http.Request) {
 	var request volume.Prefetch
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxPrefetchBytes)).Decode(&request)

@@ -13,7 +13,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/nodeagent/network"
+	"github.com/writ-dev/writ/nodeagent/internal/network"
 )
 
 func TestOneAgentPublishesOnEachAddress(t *testing.T) {

@@ -25,8 +25,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/nodeagent/image"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // serveImage publishes the app's image under a new name on a loopback mirror.

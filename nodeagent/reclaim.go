@@ -16,8 +16,8 @@ import (
 	resourcehelper "k8s.io/component-helpers/resource"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/podstate"
-	"github.com/writ-dev/writ/cluster/sleep"
+	"github.com/writ-dev/writ/internal/podstate"
+	"github.com/writ-dev/writ/internal/sleep"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/writ-dev/writ/cluster/controllers"
+
 	batchv1 "k8s.io/api/batch/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -17,12 +19,9 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
-	"github.com/writ-dev/writ/cluster/controllers/dependency"
-	"github.com/writ-dev/writ/cluster/controllers/job"
-	"github.com/writ-dev/writ/cluster/podstate"
-	"github.com/writ-dev/writ/cluster/scheduler"
+	"github.com/writ-dev/writ/internal/podstate"
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd/containerdtest"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // newReclaimCluster has a node of one CPU and 1 GiB, and the controllers that Jobs need.
@@ -50,7 +49,7 @@ func newReclaimCluster(t testing.TB, warmUp time.Duration) *cluster {
 	ctx, cancel := context.WithCancel(context.Background())
 	var group sync.WaitGroup
 	t.Cleanup(func() { cancel(); group.Wait() })
-	for _, create := range []func(controller.Env) (*controller.Controller, error){scheduler.New, job.New, dependency.New} {
+	for _, create := range controllers.Select("scheduler", "job", "dependency") {
 		loop, err := create(controller.Env{Client: c.system})
 		c.must(err)
 		group.Go(func() { _ = loop.Run(ctx) })

@@ -12,9 +12,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/sleep"
-	"github.com/writ-dev/writ/nodeagent/dns"
-	"github.com/writ-dev/writ/nodeagent/network"
+	"github.com/writ-dev/writ/internal/sleep"
+	"github.com/writ-dev/writ/nodeagent/internal/dns"
+	"github.com/writ-dev/writ/nodeagent/internal/network"
 )
 
 // refusalPeriod is how often the counters of refused attempts are read.

@@ -6,7 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 func TestComputeReservedMemory(t *testing.T) {

@@ -15,9 +15,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/writ-dev/writ/nodeagent/logs"
+	"github.com/writ-dev/writ/internal/stream"
+	"github.com/writ-dev/writ/nodeagent/internal/logs"
 	"github.com/writ-dev/writ/nodeagent/pod"
-	"github.com/writ-dev/writ/nodeagent/stream"
 )
 
 // logReader is the only name that may read logs here: the API server, which
@@ -74,8 +74,7 @@ func onlyServer(h http.Handler) http.Handler {
 }
 
 // dialPod connects the API server's proxy to a port at a pod's IP address. Unlike port
-// forwarding, it does not reach the pod's loopback. It never answers 404, by which the
-// server recognizes an older agent.
+// forwarding, it does not reach the pod's loopback.
 func (a *agent) dialPod(w http.ResponseWriter, r *http.Request) {
 	ip, err := a.findPodIP(r.PathValue("uid"))
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/auth"
-	"github.com/writ-dev/writ/nodeagent/logs"
+	"github.com/writ-dev/writ/nodeagent/internal/logs"
 )
 
 // logClient is an HTTP client with a certificate of the cluster for a name.

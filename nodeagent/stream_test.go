@@ -29,7 +29,7 @@ import (
 	utilexec "k8s.io/client-go/util/exec"
 
 	"github.com/writ-dev/writ/cluster/apiserver"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // serveAPI serves the cluster's API over HTTPS and returns a kubeconfig.

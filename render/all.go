@@ -39,7 +39,7 @@ type AllOptions struct {
 	// processor: one is evaluated, one is next, and of one the documents are looked
 	// at.
 	Parallel int
-	// Render renders one target; nil means Render.
+	// Render renders one target, as frontend.Render does. Required.
 	Render func(context.Context, Options) (*Bundle, error)
 	// Progress, when not nil, is called after each target, one call at a time.
 	Progress func(done, total int)

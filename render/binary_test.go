@@ -5,12 +5,14 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/lang/jsonnet"
+
 	"github.com/writ-dev/writ/lang"
 )
 
 func binaryBundle(t testing.TB) *Bundle {
 	t.Helper()
-	b, err := Render(t.Context(), Options{
+	b, err := renderWith(t, jsonnet.Evaluator{}, Jsonnet, Options{
 		FS: fstest.MapFS{"a.jsonnet": {Data: []byte(`function(n) [
   { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a', labels: { x: 'y' } }, data: { n: n } },
   { apiVersion: 'example.com/v1', kind: 'Thing', metadata: { name: 'b' }, spec: [1.5, null, true] },

@@ -22,6 +22,7 @@ import (
 //   - Dependencies on a class lead to the environment's providers.
 //   - Those on an operator's class lead to its Service, and its objects are documents.
 //   - A workload with variables or such a provider has a digest of them in its pod template.
+//   - Each provisioned instance has a ServiceInstance; see [Bundle.ExpandShorthands].
 //
 // classes are the ServiceClasses and Blueprints that are not among the documents.
 func (b *Bundle) Bind(providers []Provider, classes ...object.Object) (*Bundle, error) {
@@ -34,6 +35,7 @@ func (b *Bundle) Bind(providers []Provider, classes ...object.Object) (*Bundle, 
 	x.applyProviders(providers)
 	x.expandOperators(classes)
 	x.stampConsumers()
+	x.expandShorthands(classes)
 	if !x.isChanged {
 		return b, x.errs.Err()
 	}

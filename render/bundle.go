@@ -8,8 +8,6 @@
 // nothing else, but for the project's policies. A null field means the same as no
 // field. An equal document that is there twice, as in a list of all, counts once.
 // Render never talks to a cluster and validates nothing but identity: see render/check.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package render
 
 import (

@@ -147,9 +147,9 @@ func findEncryptedFiles(docs []Document) (found diag.List) {
 	return found
 }
 
-// maskCiphertext turns into unknown values what Flux decrypts and Writ does not: documents
+// MaskCiphertext turns into unknown values what Flux decrypts and Writ does not: documents
 // other than Secrets, and the files of a secretGenerator. Each changes with its ciphertext, so that a diff shows it.
-func maskCiphertext(documents []lang.Value) {
+func MaskCiphertext(documents []lang.Value) {
 	var mask func(v *lang.Value)
 	mask = func(v *lang.Value) {
 		if sops.ParseType(v.Text) != "" {

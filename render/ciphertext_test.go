@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/render"
 )
 
@@ -35,7 +37,7 @@ func TestCiphertextIsOnlyAWholeSecretValue(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			fsys := fstest.MapFS{"a.yaml": {Data: fmt.Appendf(nil, "{apiVersion: v1, kind: %s, metadata: {name: a}, %s}", c.kind, c.fields)}}
-			b, err := render.Render(t.Context(), render.Options{FS: fsys})
+			b, err := frontend.Render(t.Context(), render.Options{FS: fsys})
 			if (err != nil) != (c.err != "") || err != nil && !strings.Contains(err.Error(), c.err) {
 				t.Fatalf("got error %v, want %q", err, c.err)
 			}

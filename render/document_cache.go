@@ -1,9 +1,9 @@
 package render
 
 import (
+	"github.com/writ-dev/writ/internal/recent"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/recent"
 )
 
 // DocumentCache keeps the documents of values that an evaluator returns again, in the same

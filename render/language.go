@@ -37,11 +37,11 @@ func Detect(fsys fs.FS, entry string) (Language, error) {
 // DetectLanguage returns the language in which Render would evaluate the program.
 func (o Options) DetectLanguage() (Language, error) {
 	o.Entry = cmp.Or(o.Entry, ".")
-	return o.selectLanguage(lang.NewReader(lang.Program{FS: o.FS, Overlay: o.Overlay}))
+	return o.SelectLanguage(lang.NewReader(lang.Program{FS: o.FS, Overlay: o.Overlay}))
 }
 
-// selectLanguage returns the language that the settings name, or else the detected one.
-func (o Options) selectLanguage(r *lang.Reader) (Language, error) {
+// SelectLanguage returns the language that the settings name, or else the detected one.
+func (o Options) SelectLanguage(r *lang.Reader) (Language, error) {
 	if o.Settings.Language != "" {
 		return Language(o.Settings.Language), nil
 	}
@@ -125,4 +125,30 @@ func detectFile(file string) (Language, error) {
 		Message: "unsupported file extension",
 		Hint:    "specify a .cue, .jsonnet, .yaml or .json file",
 	}}
+}
+
+// The languages that a tool renders.
+const (
+	Helm      Language = "helm"
+	Kustomize Language = "kustomize"
+)
+
+func (l Language) isTool() bool { return l == Helm || l == Kustomize }
+
+// detectTool returns the language of a directory with YAML files.
+func detectTool(r *lang.Reader, dir string, entries []fs.DirEntry) Language {
+	for _, e := range entries {
+		if e.Name() == chartFile {
+			return Helm
+		}
+		if !isKustomization(e.Name()) {
+			continue
+		}
+		// A Flux Kustomization, which is a manifest, may have this name too.
+		data, _ := r.ReadFile(path.Join(dir, e.Name()))
+		if documents, _ := yaml.Parse(e.Name(), data); len(documents) > 0 && madeBy(documents[0]) != "" {
+			return Kustomize
+		}
+	}
+	return YAML
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/writ-dev/writ/cluster/structural"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/render/schema"
+	"github.com/writ-dev/writ/render/internal/schema"
 )
 
 // findMisspeltNulls returns a warning for each null whose name is not a field of the

@@ -3,9 +3,9 @@ package render
 import (
 	"strings"
 
+	"github.com/writ-dev/writ/internal/pathexpr"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/pathexpr"
 )
 
 // Field returns the position of the field at path, or of the nearest thing

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 func documents(t testing.TB, texts ...string) []Document {

@@ -3,7 +3,6 @@ package render
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"slices"
 	"strings"
 
@@ -20,47 +19,6 @@ type DocumentField struct {
 	Path string
 }
 
-// ExplainFields is [Explain] for the fields of documents, which the unit's patches may have
-// changed or moved. The steps of patches come first, starting with the last patch.
-func ExplainFields(ctx context.Context, o Options, fields []DocumentField) ([]lang.Explanation, error) {
-	histories, err := replayPatches(ctx, o)
-	if err != nil {
-		return nil, err
-	}
-
-	explanations := make([]lang.Explanation, len(fields))
-	var paths []string
-	var asked []int
-	for i, f := range fields {
-		steps, path, isInProgram := histories[f.Document].traceField(f.Path)
-		explanations[i] = lang.Explanation{Path: f.Document + f.Path, Steps: steps}
-		if isInProgram {
-			paths = append(paths, f.Document+path)
-			asked = append(asked, i)
-		}
-	}
-
-	answers, err := Explain(ctx, o, paths)
-	if err != nil {
-		return nil, err
-	}
-	for n, i := range asked {
-		e := &explanations[i]
-		if len(e.Steps) == 0 {
-			*e = answers[n]
-			continue
-		}
-
-		for _, step := range answers[n].Steps {
-			if step.Effect == lang.Gives {
-				step.Effect = lang.Overridden
-			}
-			e.Steps = append(e.Steps, step)
-		}
-	}
-	return explanations, nil
-}
-
 // history holds a document as the program wrote it, and then after each patch that matches it.
 // The program's values have their paths in place of their positions, which need not be unique.
 type history []patch.Stage
@@ -68,19 +26,18 @@ type history []patch.Stage
 // pathMarker starts a position's file that is a path in the unpatched document.
 const pathMarker = "\x00"
 
-// replayPatches returns the histories of the patched documents, by their paths.
-func replayPatches(ctx context.Context, o Options) (map[string]history, error) {
-	if len(o.Settings.Patches) == 0 {
-		return nil, nil
-	}
+// PatchHistories has the histories of a program's patched documents, by their paths.
+type PatchHistories map[string]history
 
+// TraceField returns the steps of the patches that set a field, the last one first, and the
+// field's path in the document as the program wrote it, if it is there.
+func (h PatchHistories) TraceField(f DocumentField) (steps []lang.Step, path string, isInProgram bool) {
+	return h[f.Document].traceField(f.Path)
+}
+
+// ReplayPatches applies the patches again to the result of a program.
+func ReplayPatches(o Options, language Language, result *lang.Result) (PatchHistories, error) {
 	o.Entry = cmp.Or(o.Entry, ".")
-	o.Probe = true
-	result, language, err := evaluate(ctx, o, lang.Program{})
-	if err != nil {
-		return nil, err
-	}
-
 	c, _, err := newCollector(o, language)
 	if err != nil {
 		return nil, err

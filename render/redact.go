@@ -202,9 +202,6 @@ func mayHaveSecrets(module fs.FS) bool {
 // renderTarget renders one target, and protects its inputs as o asks.
 func (o AllOptions) renderTarget(ctx context.Context, t Target, hasSecrets func() bool) (*Bundle, error) {
 	render, options := o.Render, t.Options(o.FS, o.Dir, o.Evaluators)
-	if render == nil {
-		render = Render
-	}
 	b, err := render(ctx, options)
 	if problems, ok := errors.AsType[diag.List](err); ok && o.RedactErrors && len(t.Inputs)+len(t.Offers) > 0 && hasSecrets() {
 		err = redactFailure(ctx, render, options, t.Environment, problems)

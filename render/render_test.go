@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/lang/yaml"
+
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/writ-dev/writ/lang"
@@ -29,13 +31,18 @@ func (stream) Eval(_ context.Context, p lang.Program) (*lang.Result, error) {
 	return &lang.Result{Value: lang.Value{Kind: lang.List, Items: values}}, nil
 }
 
+// renderWith renders a program with an evaluator of the test's choice.
+func renderWith(t testing.TB, e lang.Evaluator, language Language, o Options) (*Bundle, error) {
+	result, err := e.Eval(t.Context(), lang.Program{FS: o.FS, Entry: o.Entry, Inputs: o.Inputs})
+	if err != nil {
+		return nil, err
+	}
+	return Collect(o, language, result)
+}
+
 func renderText(t testing.TB, text string) (*Bundle, error) {
 	t.Helper()
-	return Render(t.Context(), Options{
-		FS:         fstest.MapFS{"a.json": {Data: []byte(text)}},
-		Entry:      "a.json",
-		Evaluators: map[Language]lang.Evaluator{YAML: stream{}},
-	})
+	return renderWith(t, stream{}, YAML, Options{FS: fstest.MapFS{"a.json": {Data: []byte(text)}}, Entry: "a.json"})
 }
 
 func TestRender(t *testing.T) {
@@ -253,7 +260,7 @@ metadata:
 `
 	render := func(text string) *Bundle {
 		t.Helper()
-		b, err := Render(t.Context(), Options{FS: fstest.MapFS{"k8s/a.yaml": {Data: []byte(text)}, "k8s/writ.yaml": {Data: []byte("name: x")}}, Entry: "k8s"})
+		b, err := renderWith(t, yaml.Evaluator{}, YAML, Options{FS: fstest.MapFS{"k8s/a.yaml": {Data: []byte(text)}, "k8s/writ.yaml": {Data: []byte("name: x")}}, Entry: "k8s"})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/render"
 )
 
@@ -14,7 +16,7 @@ func renderWithSecret(t *testing.T, pw, secret, public string) ([]*render.Bundle
 		{apiVersion: 'v1', kind: 'Secret', metadata: {name: 's-' + tag}, stringData: {v: ` + secret + `}},
 		{apiVersion: 'v1', kind: 'ConfigMap', metadata: {name: 'c'}, data: {tag: tag, v: ` + public + `}}]`
 	return render.All(t.Context(), []render.Target{{Entry: ".", Inputs: map[string]string{"pw": pw}, Offers: map[string]string{"tag": "v7"}}},
-		render.AllOptions{FS: fstest.MapFS{"main.jsonnet": {Data: []byte(program)}}, ClassifyInputs: true, RedactErrors: true})
+		render.AllOptions{Render: frontend.Render, FS: fstest.MapFS{"main.jsonnet": {Data: []byte(program)}}, ClassifyInputs: true, RedactErrors: true})
 }
 
 func TestClassifyInputs(t *testing.T) {
@@ -79,7 +81,7 @@ func TestExposedInputsAreRefused(t *testing.T) {
 				{apiVersion: 'v1', kind: 'Secret', metadata: {name: 's'}, stringData: {v: ` + c.secret + `}},
 				{apiVersion: 'v1', kind: 'ConfigMap', metadata: {name: 'c'}, data: {v: ` + c.public + `}}]`
 			targets := []render.Target{{Entry: ".", Inputs: map[string]string{c.input: c.value, "other": "the-same"}}}
-			_, err := render.All(t.Context(), targets, render.AllOptions{FS: fstest.MapFS{"main.jsonnet": {Data: []byte(program)}}, ClassifyInputs: true})
+			_, err := render.All(t.Context(), targets, render.AllOptions{Render: frontend.Render, FS: fstest.MapFS{"main.jsonnet": {Data: []byte(program)}}, ClassifyInputs: true})
 			if (err != nil) != c.isRefused || err != nil && !strings.Contains(err.Error(), "flows into a Secret") {
 				t.Errorf("got %v, want a refusal: %t", err, c.isRefused)
 			}
@@ -95,7 +97,7 @@ func TestInputExposedByAnotherUnit(t *testing.T) {
 	inputs := map[string]string{"pw": "made-up"}
 	targets := []render.Target{{Unit: "a", Entry: "a", Offers: inputs}, {Unit: "b", Entry: "b", Offers: inputs}}
 
-	_, err := render.All(t.Context(), targets, render.AllOptions{FS: files, ClassifyInputs: true})
+	_, err := render.All(t.Context(), targets, render.AllOptions{Render: frontend.Render, FS: files, ClassifyInputs: true})
 	if err == nil || !strings.Contains(err.Error(), "flows into a Secret") {
 		t.Errorf("got %v", err)
 	}

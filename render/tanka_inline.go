@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/lang/tanka"
 )
 

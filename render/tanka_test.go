@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/render"
 )
 
@@ -18,7 +20,7 @@ func TestTankaPinIsNotDropped(t *testing.T) {
 		`{"apiVersion": "tanka.dev/v1alpha1",,`:                       {fails: true},
 		`{"apiVersion": "example.com/v1", "kind": "Other",`:           {},
 	} {
-		b, err := render.Render(t.Context(), render.Options{Namespace: "team", FS: fstest.MapFS{
+		b, err := frontend.Render(t.Context(), render.Options{Namespace: "team", FS: fstest.MapFS{
 			"main.jsonnet": {Data: []byte(`{apiVersion: 'v1', kind: 'ConfigMap', metadata: {name: 'a'}}`)},
 			"spec.json":    {Data: []byte(head + `"spec": {"apiServer": "https://prod"}}`)},
 		}})

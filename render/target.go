@@ -12,10 +12,10 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/lockfile"
-	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/lang/yaml"
 )
 

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/structural"
@@ -20,7 +22,7 @@ func renderClass(t *testing.T, file, expression string) *render.Bundle {
 		"main.cue":     "import \"writ.dev/blueprint\"\n\nclass: blueprint.",
 		"main.jsonnet": "(import 'writ.libsonnet').blueprint.",
 	}[file]
-	bundle, err := render.Render(t.Context(), render.Options{FS: fstest.MapFS{file: {Data: []byte(prefix + expression)}}, Entry: file})
+	bundle, err := frontend.Render(t.Context(), render.Options{FS: fstest.MapFS{file: {Data: []byte(prefix + expression)}}, Entry: file})
 	must(t, err)
 	return bundle
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/render"
 )
 
@@ -20,7 +22,7 @@ func TestCompatKeepsChecks(t *testing.T) {
 			"CronJob":     `schedule: "@daily"`,
 		} {
 			text := "import \"writ.dev/app\"\na: app.#" + definition + " & {" + common + compat + spec + ", documents: servce: spec: type: \"NodePort\"}"
-			_, err := render.Render(t.Context(), render.Options{FS: fstest.MapFS{"a.cue": {Data: []byte(text)}}, Entry: "a.cue"})
+			_, err := frontend.Render(t.Context(), render.Options{FS: fstest.MapFS{"a.cue": {Data: []byte(text)}}, Entry: "a.cue"})
 			if err == nil || !strings.Contains(err.Error(), "overrides no document") {
 				t.Errorf("%s\ngot %v", text, err)
 			}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 func expectSameDocuments(t *testing.T, plain string, programs ...string) {

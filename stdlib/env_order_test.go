@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/render"
 )
@@ -15,7 +17,7 @@ import (
 // listEnvOrders renders a program, and returns the names of each container's variables.
 func listEnvOrders(t *testing.T, file, program string) (orders []string) {
 	t.Helper()
-	b, err := render.Render(t.Context(), render.Options{FS: fstest.MapFS{file: {Data: []byte(program)}}, Entry: file})
+	b, err := frontend.Render(t.Context(), render.Options{FS: fstest.MapFS{file: {Data: []byte(program)}}, Entry: file})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,10 +9,12 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
 )
@@ -292,13 +294,13 @@ func (t twin) programs(specs map[string]string) fstest.MapFS {
 func (t twin) render(tb testing.TB, specs map[string]string) (cue, jsonnet *render.Bundle, cueErr, jsonnetErr error) {
 	tb.Helper()
 	fsys := t.programs(specs)
-	cue, cueErr = render.Render(tb.Context(), render.Options{FS: fsys, Entry: "cue", Evaluators: evaluators})
-	jsonnet, jsonnetErr = render.Render(tb.Context(), render.Options{FS: fsys, Entry: "jsonnet", Evaluators: evaluators})
+	cue, cueErr = frontend.Render(tb.Context(), render.Options{FS: fsys, Entry: "cue", Evaluators: evaluators})
+	jsonnet, jsonnetErr = frontend.Render(tb.Context(), render.Options{FS: fsys, Entry: "jsonnet", Evaluators: evaluators})
 	return cue, jsonnet, cueErr, jsonnetErr
 }
 
 // evaluators keep the library between programs.
-var evaluators = render.Reusing()
+var evaluators = frontend.Reusing()
 
 // TestMatrixOfGood renders every pair of choices in both languages.
 func TestMatrixOfGood(t *testing.T) {

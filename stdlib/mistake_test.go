@@ -10,8 +10,10 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/render/frontend"
+
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
 )
@@ -67,7 +69,7 @@ func renderProgram(t *testing.T, file, program string) (*render.Bundle, error) {
 	}
 
 	fsys := fstest.MapFS{file: {Data: []byte(program)}}
-	return render.Render(t.Context(), render.Options{FS: fsys, Entry: file, Evaluators: evaluators})
+	return frontend.Render(t.Context(), render.Options{FS: fsys, Entry: file, Evaluators: evaluators})
 }
 
 // typeExpression matches what only CUE's types and the library's internals contain.

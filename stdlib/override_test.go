@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
@@ -46,7 +48,7 @@ func TestOptionsAndOverrides(t *testing.T) {
 				"a.cue":     "import \"writ.dev/app\"\n" + `web: app.#App & {name: "web", image: "x:1", documents: {` + strings.NewReplacer("+", "", "/*_*/", "_,").Replace(c.override) + "}, " + c.spec + "}",
 				"a.jsonnet": "local writ = import 'writ.libsonnet';\n{web: writ.app('web', {image: 'x:1', " + c.spec + "}) + {" + c.override + "}}",
 			} {
-				b, err := render.Render(t.Context(), render.Options{FS: fstest.MapFS{file: {Data: []byte(text)}}, Entry: file, Evaluators: evaluators})
+				b, err := frontend.Render(t.Context(), render.Options{FS: fstest.MapFS{file: {Data: []byte(text)}}, Entry: file, Evaluators: evaluators})
 				if err == nil {
 					digests[b.Digest] = true
 					_, err = check.Bundle(t.Context(), b, check.Options{})
@@ -80,7 +82,7 @@ b: app.#CronJob & {name: "b", image: "x:1", completions: 2, schedule: "@daily", 
 {a: writ.job('a', {image: 'x:1', completions: 2}) + {job+: {spec+: ` + spec + `}},
 b: writ.cronJob('b', {image: 'x:1', completions: 2, schedule: '@daily'}) + {cronJob+: {spec+: {jobTemplate+: {spec+: ` + spec + `}}}}}`,
 	} {
-		b, err := render.Render(t.Context(), render.Options{FS: fstest.MapFS{file: {Data: []byte(text)}}, Entry: file, Evaluators: evaluators})
+		b, err := frontend.Render(t.Context(), render.Options{FS: fstest.MapFS{file: {Data: []byte(text)}}, Entry: file, Evaluators: evaluators})
 		if err == nil {
 			_, err = check.Bundle(t.Context(), b, check.Options{})
 		}
@@ -93,7 +95,7 @@ b: writ.cronJob('b', {image: 'x:1', completions: 2, schedule: '@daily'}) + {cron
 func TestOverrideInSelectedDocuments(t *testing.T) {
 	fsys := fstest.MapFS{"a.cue": {Data: []byte(`import "writ.dev/app"
 out: (app.#App & {name: "a", image: "x:1", documents: deploymnt: spec: paused: true}).documents`)}}
-	_, err := render.Render(t.Context(), render.Options{FS: fsys})
+	_, err := frontend.Render(t.Context(), render.Options{FS: fsys})
 	if err == nil || !strings.Contains(err.Error(), "did you mean documents.deployment?") {
 		t.Errorf("got %v, want a suggestion", err)
 	}

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/google/go-cmp/cmp"
 	"sigs.k8s.io/yaml"
 
@@ -85,7 +87,7 @@ func TestReferences(t *testing.T) {
 			}
 			texts := map[string]string{}
 			for _, entry := range []string{"cue", "jsonnet"} {
-				b, err := render.Render(t.Context(), render.Options{FS: fsys, Entry: entry, Evaluators: evaluators})
+				b, err := frontend.Render(t.Context(), render.Options{FS: fsys, Entry: entry, Evaluators: evaluators})
 				if c.wrong != "" {
 					if err == nil || !strings.Contains(err.Error(), c.wrong) {
 						t.Errorf("%s: %v, want %q", entry, err, c.wrong)

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	corev1 "k8s.io/api/core/v1"
 	security "k8s.io/pod-security-admission/api"
 	"k8s.io/pod-security-admission/policy"
@@ -23,9 +25,9 @@ func renderRestricted(t *testing.T, definition, function, options string) (pods 
 		"main.cue":     {Data: fmt.Appendf(nil, "import \"writ.dev/app\"\nx: app.#%s & {name: \"x\", %s}", definition, options)},
 		"main.jsonnet": {Data: fmt.Appendf(nil, "(import 'writ.libsonnet').%s('x', {%s})", function, options)},
 	}
-	inCUE, err := render.Render(t.Context(), render.Options{FS: files, Entry: "main.cue"})
+	inCUE, err := frontend.Render(t.Context(), render.Options{FS: files, Entry: "main.cue"})
 	must(t, err)
-	inJsonnet, err := render.Render(t.Context(), render.Options{FS: files, Entry: "main.jsonnet"})
+	inJsonnet, err := frontend.Render(t.Context(), render.Options{FS: files, Entry: "main.jsonnet"})
 	must(t, err)
 	if inCUE.Digest != inJsonnet.Digest {
 		t.Fatalf("CUE gives\n%s\nand Jsonnet\n%s", inCUE.YAML(), inJsonnet.YAML())

@@ -9,8 +9,6 @@
 // The service classes are defined once, in classes/NAME. Each language gets them as
 // one file that is generated on first use. To add a class, create its directory (see
 // class.go) and wrap it in blueprint.cue and blueprint.libsonnet.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package stdlib
 
 import (

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/writ-dev/writ/lang/diag"
@@ -20,7 +22,7 @@ func renderFile(t testing.TB, entry string, inputs map[string]string) *render.Bu
 		t.Fatal(err)
 	}
 	defer root.Close()
-	b, err := render.Render(t.Context(), render.Options{FS: root.FS(), Entry: entry, Inputs: inputs})
+	b, err := frontend.Render(t.Context(), render.Options{FS: root.FS(), Entry: entry, Inputs: inputs})
 	if err != nil {
 		t.Fatalf("%s: %v", entry, err)
 	}
@@ -126,7 +128,7 @@ func TestMistakes(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				_, err = render.Render(t.Context(), render.Options{FS: root.FS()})
+				_, err = frontend.Render(t.Context(), render.Options{FS: root.FS()})
 				_ = root.Close()
 				list := diag.From(err)
 				if len(list) == 0 || !strings.Contains(err.Error(), want) {

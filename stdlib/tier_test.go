@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
 )
@@ -20,7 +22,7 @@ b: app.#CronJob & {name: "b", image: "x:1", tier: "batch", schedule: "@daily", c
 b: writ.cronJob('b', {image: 'x:1', tier: "batch", schedule: '@daily', config: {'a.txt': 'b'}})}`,
 	} {
 		renderText := func(text string) (*render.Bundle, error) {
-			return render.Render(t.Context(), render.Options{FS: fstest.MapFS{file: {Data: []byte(text)}}, Entry: file, Evaluators: evaluators})
+			return frontend.Render(t.Context(), render.Options{FS: fstest.MapFS{file: {Data: []byte(text)}}, Entry: file, Evaluators: evaluators})
 		}
 		b, err := renderText(text)
 		must(t, err)
@@ -42,7 +44,7 @@ func TestUnknownTierIsQuoted(t *testing.T) {
 		`j: app.#Job & {name: "j", image: "p", tier: "Batch"}`,
 	} {
 		files := fstest.MapFS{"a.cue": {Data: []byte("import \"writ.dev/app\"\n" + text)}}
-		_, err := render.Render(t.Context(), render.Options{FS: files, Entry: "a.cue", Evaluators: evaluators})
+		_, err := frontend.Render(t.Context(), render.Options{FS: files, Entry: "a.cue", Evaluators: evaluators})
 		if err == nil || !strings.Contains(err.Error(), `tier must be "batch", not "Batch"`) {
 			t.Errorf("%s: got %v", text, err)
 		}

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // copyPaused backs up the volume as Writ does without a dump: it copies the files

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/render"
 )
 
@@ -21,7 +23,7 @@ func TestStepMistakes(t *testing.T) {
 			"app.cue":      "package main\nimport \"writ.dev/app\"\nw: app.#Workflow & {name: \"w\"} & " + step,
 			"main.jsonnet": "{w: (import 'writ.libsonnet').workflow('w', " + step + ")}",
 		} {
-			_, err := render.Render(t.Context(), render.Options{FS: fstest.MapFS{file: {Data: []byte(text)}}})
+			_, err := frontend.Render(t.Context(), render.Options{FS: fstest.MapFS{file: {Data: []byte(text)}}})
 			if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: %s: got %v, want %q", file, fields, err, want)
 			}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/cluster/volume"
+	"github.com/writ-dev/writ/internal/podstate"
 )
 
 const reasonFirstConsumer = "WaitForFirstConsumer"

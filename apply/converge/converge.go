@@ -5,8 +5,6 @@
 // Claims, CRDs and custom resources are evaluated by kstatus. Workloads and
 // Services have stricter rules: a Job must complete, and a load balancer must
 // have an address. Kinds without a status, such as ConfigMap, are done at once.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package converge
 
 import (

@@ -1,7 +1,5 @@
 // Package diagram writes directed graphs as Mermaid and DOT. Labels may be
 // untrusted: they never become syntax, markup or identifiers.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package diagram
 
 import (

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/writ-dev/writ/lang/capped"
+	"github.com/writ-dev/writ/internal/capped"
 )
 
 // markConversions sets Conversion for the files that a checkout changes: line

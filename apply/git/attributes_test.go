@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/apply/git"
-	"github.com/writ-dev/writ/apply/git/gittest"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/gittest"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 func TestCheckoutsMatchClone(t *testing.T) {

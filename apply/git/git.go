@@ -11,8 +11,6 @@
 // or messages.
 //
 // CheckOutRevision is for the user's own repository, which is trusted.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package git
 
 import (

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 // keptRevisions is how many revisions stay in the cache when they are not in use.

@@ -12,8 +12,8 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/writ-dev/writ/apply/git"
-	"github.com/writ-dev/writ/apply/git/gittest"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/gittest"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 func TestSHA256(t *testing.T) {

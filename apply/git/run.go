@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/writ-dev/writ/lang/capped"
+	"github.com/writ-dev/writ/internal/capped"
 )
 
 const (

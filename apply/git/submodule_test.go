@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/apply/git"
-	"github.com/writ-dev/writ/apply/git/gittest"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/gittest"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // pinSubmodule commits a submodule at lib, and returns the new commit.

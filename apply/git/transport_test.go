@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/apply/git"
-	"github.com/writ-dev/writ/apply/git/gittest"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/gittest"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 const password = "t0p/secret+word"

@@ -17,7 +17,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 // Checkout is what became of the tree.
@@ -48,28 +48,25 @@ const (
 	modeSubmodule = "160000"
 )
 
+// treeVersion changes whenever the same commit would be written differently.
+const treeVersion = 1
+
 // listing is what is known to be in the tree.
 type listing struct {
-	Commit string           `json:"commit"`
-	Files  map[string]entry `json:"files"`
-	// Converted is false for trees of earlier versions, which ignored attributes.
-	Converted bool `json:"converted"`
+	// Version is treeVersion. A tree of any other version is written anew.
+	Version int              `json:"version"`
+	Commit  string           `json:"commit"`
+	Files   map[string]entry `json:"files"`
 	// Recursive says that the tree includes submodules, except those in Skipped.
 	Recursive bool     `json:"recursive,omitempty"`
 	Skipped   []string `json:"skipped,omitempty"`
-	// Synced is false for trees of earlier versions, which a power cut may have damaged.
-	Synced bool `json:"synced"`
 }
 
 func (m *Mirror) listingFile() string { return filepath.Join(m.o.Dir, "tree.json") }
 
-// CheckedOut returns the commit whose files are in the tree, empty when it has
-// none or was left half written.
-func (m *Mirror) CheckedOut() string { return m.listed().Commit }
-
 func (m *Mirror) listed() (l listing) {
 	b, err := os.ReadFile(m.listingFile())
-	if err != nil || json.Unmarshal(b, &l) != nil {
+	if err != nil || json.Unmarshal(b, &l) != nil || l.Version != treeVersion {
 		return listing{}
 	}
 	return l
@@ -84,10 +81,7 @@ func (m *Mirror) Checkout(ctx context.Context, commit string) (*Checkout, error)
 
 func (m *Mirror) checkout(ctx context.Context, commit string, origin *Remote) (*Checkout, error) {
 	before := m.listed()
-	if !before.Synced {
-		before = listing{}
-	}
-	if before.Commit == commit && before.Converted && before.Recursive == (origin != nil) {
+	if before.Commit == commit && before.Recursive == (origin != nil) {
 		return &Checkout{Skipped: before.Skipped}, nil
 	}
 	w, err := m.workshop("", Credentials{})
@@ -129,7 +123,7 @@ func (m *Mirror) checkout(ctx context.Context, commit string, origin *Remote) (*
 	if err := checkLinks(root, files); err != nil {
 		return nil, err
 	}
-	b, err := json.Marshal(listing{commit, files, true, origin != nil, l.skipped, true})
+	b, err := json.Marshal(listing{treeVersion, commit, files, origin != nil, l.skipped})
 	if err != nil {
 		return nil, err
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/apply/git"
-	"github.com/writ-dev/writ/apply/git/gittest"
+	"github.com/writ-dev/writ/internal/gittest"
 )
 
 // A power cut may have emptied the files of a tree that an earlier release wrote.
@@ -20,7 +20,7 @@ func TestUnsyncedTreeIsRewritten(t *testing.T) {
 	checkout(t, m, commit)
 	file := filepath.Join(filepath.Dir(m.Tree()), "tree.json")
 	listing, err := os.ReadFile(file)
-	listing = bytes.Replace(listing, []byte(`,"synced":true`), nil, 1)
+	listing = bytes.Replace(listing, []byte(`"version":1,`), nil, 1)
 	if err := errors.Join(err, os.WriteFile(file, listing, 0o600), os.Truncate(filepath.Join(m.Tree(), "a"), 0)); err != nil {
 		t.Fatal(err)
 	}

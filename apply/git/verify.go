@@ -6,7 +6,7 @@ import (
 	"os/exec"
 	"strings"
 
-	"github.com/writ-dev/writ/lang/capped"
+	"github.com/writ-dev/writ/internal/capped"
 )
 
 // Signers are whose signature counts.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/gitsync"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 func forbidDeletes(s *api.SourceSpec) { s.Gates.MaxDeletes = new(int32(0)) }

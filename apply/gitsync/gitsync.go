@@ -14,8 +14,6 @@
 //
 // How a directory becomes documents is for whoever starts the loop to say; this
 // package knows no language.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package gitsync
 
 import (

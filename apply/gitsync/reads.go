@@ -79,6 +79,14 @@ type recorder struct {
 
 var _ request.BatchLister = (*recorder)(nil)
 
+// ReadProtocol implements [apply.ProtocolReader].
+func (r *recorder) ReadProtocol(ctx context.Context) (*api.ProtocolReport, error) {
+	if reader, ok := r.Client.(apply.ProtocolReader); ok {
+		return reader.ReadProtocol(ctx)
+	}
+	return api.NewProtocolReport(nil), nil
+}
+
 // remoteRecorder is the recorder of a client that can ask its server about itself.
 type remoteRecorder struct {
 	*recorder

@@ -11,7 +11,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/apply"
-	"github.com/writ-dev/writ/apply/git/gittest"
 	"github.com/writ-dev/writ/apply/gitsync"
 	"github.com/writ-dev/writ/apply/kube"
 	"github.com/writ-dev/writ/cluster/api"
@@ -19,6 +18,7 @@ import (
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/server"
+	"github.com/writ-dev/writ/internal/gittest"
 )
 
 // serverWorld is a world with a whole control plane, which stands in for either target.

@@ -11,15 +11,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"k8s.io/apimachinery/pkg/api/meta"
 
-	"github.com/writ-dev/writ/apply/git/gittest"
 	"github.com/writ-dev/writ/apply/gitsync"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/registry"
 	"github.com/writ-dev/writ/cluster/store"
+	"github.com/writ-dev/writ/internal/gittest"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -91,7 +93,7 @@ func renderHere(ctx context.Context, r gitsync.Request) ([]*gitsync.Rendering, e
 	if err != nil {
 		return nil, err
 	}
-	bundles, err := render.All(ctx, targets, render.AllOptions{FS: files, Dir: ".", Evaluators: render.FrontEnds()})
+	bundles, err := render.All(ctx, targets, render.AllOptions{Render: frontend.Render, FS: files, Dir: ".", Evaluators: frontend.NewEvaluators()})
 	if err != nil {
 		return nil, err
 	}

@@ -2,8 +2,6 @@
 // consumer of an instance, or as a one-off task of a workload. The Job owns the objects that it
 // needs. Its deadline is a lease that the client renews, so the cluster removes everything
 // after a client is killed.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package guest
 
 import (
@@ -25,7 +23,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/sleep"
+	"github.com/writ-dev/writ/internal/sleep"
 	"github.com/writ-dev/writ/render"
 )
 

@@ -14,8 +14,8 @@ import (
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/sleep"
 	"github.com/writ-dev/writ/cluster/structural"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // work is one transaction, rehearsed or done.

@@ -1,8 +1,6 @@
 // Package secret keeps the values of Secrets out of everything that is printed
 // or kept: it knows where in a Secret they are, and puts digests in their
 // place. It is pure but for the random key of a Sealer.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package secret
 
 import (

@@ -6,8 +6,6 @@
 // the end of its chain of controller owner references, each verified by UID
 // against a live object. Endpoints count only when the pod behind them is
 // live and holds the address. So no user-written field widens access.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package access
 
 import (

@@ -9,7 +9,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/internal/index"
-	"github.com/writ-dev/writ/cluster/podstate"
+	"github.com/writ-dev/writ/internal/podstate"
 )
 
 // Recaller is a State that remembers earlier Grants. A port then keeps its endpoints while the

@@ -20,9 +20,7 @@ const hintClasses = "see 'writ get serviceclasses'; the standard library has pos
 type Provision struct {
 	// Declaration asks for it. Except in the first, it is an object of an earlier one.
 	Declaration *Declaration
-	// Dependency is Declaration.Shorthand.
-	Dependency *api.Dependency
-	Objects    []object.Object
+	Objects     []object.Object
 }
 
 // ListProvisioned names the objects of a closure.
@@ -149,10 +147,10 @@ func (c *closure) expand(d *Declaration, path []string) []api.Problem {
 		return problems
 	case slices.Index(path, class.Name) < len(path)-1:
 		return rejectClass(api.CodeClosure, "remove one of these Dependencies from its Blueprint", "provisioning cycle: %s", strings.Join(path, " → "))
-	case class.Spec.Blueprint == "" && d.Shorthand == nil:
+	case class.Spec.Blueprint == "" && d.Tenancy == api.InstanceNamed:
 		return rejectClass(api.CodePort, "depend on an existing Offer, with instance: any or exact", "ServiceClass %s has no Blueprint, so it provisions no instances", class.Name)
 	case !canProvision(class, d):
-		return rejectClass(api.CodePort, "set instance to one of: "+strings.Join(append([]string{api.InstanceExact, api.InstanceAny}, class.Spec.Tenancy...), ", "), "ServiceClass %s has no %s instances", class.Name, d.Tenancy())
+		return rejectClass(api.CodePort, "set instance to one of: "+strings.Join(append([]string{api.InstanceExact, api.InstanceAny}, class.Spec.Tenancy...), ", "), "ServiceClass %s has no %s instances", class.Name, d.Tenancy)
 	}
 
 	objects, problems := c.expandBlueprint(d, class)
@@ -164,7 +162,7 @@ func (c *closure) expand(d *Declaration, path []string) []api.Problem {
 		return rejectClass(api.CodeClosure, "provision some of it separately, and depend on its Offer", "a Dependency provisions at most %d objects, %d deep; exceeded at %s", maxClosure, maxDepth, strings.Join(path, " → "))
 	}
 
-	c.provisions = append(c.provisions, Provision{Declaration: d, Dependency: d.Shorthand, Objects: objects})
+	c.provisions = append(c.provisions, Provision{Declaration: d, Objects: objects})
 	for _, nested := range ListDependencies(NewObjects(objects), "") {
 		if problems := c.expandNested(nested, path); len(problems) > 0 {
 			return problems
@@ -190,7 +188,7 @@ func (c *closure) expandNested(d *api.Dependency, path []string) []api.Problem {
 }
 
 func canProvision(class *api.ServiceClass, d *Declaration) bool {
-	isAllowed := d.Shorthand == nil || len(class.Spec.Tenancy) == 0 || slices.Contains(class.Spec.Tenancy, d.Tenancy())
+	isAllowed := d.Tenancy == api.InstanceNamed || len(class.Spec.Tenancy) == 0 || slices.Contains(class.Spec.Tenancy, d.Tenancy)
 	return class.Spec.Blueprint != "" && isAllowed
 }
 
@@ -245,44 +243,6 @@ func resolveParams(class *api.ServiceClass, d *Declaration) (map[string]any, []a
 	}
 	values, _ := params.(map[string]any)
 	return values, problems
-}
-
-// checkSharing rejects shorthands that want different things under one name.
-func (c *closure) checkSharing() []api.Problem {
-	shorthands := slices.DeleteFunc(slices.Clone(c.provisions), func(p Provision) bool { return p.Dependency == nil })
-	if len(shorthands) == 0 {
-		return nil
-	}
-
-	others := ListDependencies(c.s, shorthands[0].Dependency.Namespace)
-	for _, p := range shorthands {
-		others = append(slices.DeleteFunc(others, func(d *api.Dependency) bool { return d.Name == p.Dependency.Name }), p.Dependency)
-	}
-
-	for _, p := range shorthands {
-		d := p.Dependency
-		class := Find[api.ServiceClass](c.s, api.ServiceClassKind.Key("", d.Spec.Target.Class))
-		ours := describeRequest(class, p.Declaration)
-		for _, other := range others {
-			if other.Name == d.Name || other.Spec.Target.Use != "" || InstanceKey(other) != p.Declaration.Key() {
-				continue
-			}
-			if theirs := describeRequest(class, readShorthand(other)); ours != theirs {
-				return []api.Problem{{
-					Code: api.CodeSharedParams, Path: ".spec.target", Hint: "make them equal in one apply, or declare the instance once, under that name",
-					Message: fmt.Sprintf("instance %s: Dependency %s of %s wants %s, but Dependency %s of %s wants %s",
-						p.Declaration.Name, d.Name, NameConsumer(d), ours, other.Name, NameConsumer(other), theirs),
-				}}
-			}
-		}
-	}
-	return nil
-}
-
-func describeRequest(class *api.ServiceClass, d *Declaration) string {
-	params, _ := resolveParams(class, d) // its own expansion reports the problems
-	text, _ := object.Marshal(params)
-	return fmt.Sprintf("a %s %s %s with deletionPolicy %s", d.Tenancy(), d.Spec.Class, text, cmp.Or(d.Spec.DeletionPolicy, "retain"))
 }
 
 // checkClass applies the rules for a Dependency on a ServiceClass. The problems of an instance

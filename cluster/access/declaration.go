@@ -14,6 +14,8 @@ import (
 type Declaration struct {
 	Namespace, Name string
 	Spec            api.ServiceInstanceSpec
+	// Tenancy is api.InstanceNamed, unless the declaration is or was a shorthand.
+	Tenancy string
 	// Shorthand is nil for a ServiceInstance.
 	Shorthand *api.Dependency
 }
@@ -37,14 +39,6 @@ func (d *Declaration) Path() string {
 	return ".spec.target"
 }
 
-// Tenancy returns api.InstanceNamed, api.InstanceDedicated or api.InstanceShared.
-func (d *Declaration) Tenancy() string {
-	if d.Shorthand == nil {
-		return api.InstanceNamed
-	}
-	return cmp.Or(d.Shorthand.Spec.Target.Instance, api.InstanceDedicated)
-}
-
 // DeletesData reports whether the data is deleted with the instance.
 func (d *Declaration) DeletesData() bool { return d.Spec.DeletionPolicy == "delete" }
 
@@ -54,7 +48,7 @@ func ReadDeclaration(o object.Object) *Declaration {
 	case o.IsZero():
 	case api.ServiceInstanceKind.Is(o):
 		if i, err := api.Decode[api.ServiceInstance](o); err == nil {
-			return &Declaration{Namespace: i.Namespace, Name: i.Name, Spec: i.Spec}
+			return &Declaration{Namespace: i.Namespace, Name: i.Name, Spec: i.Spec, Tenancy: cmp.Or(i.Annotations[api.AnnotationImplied], api.InstanceNamed)}
 		}
 	case api.DependencyKind.Is(o):
 		if d, err := api.Decode[api.Dependency](o); err == nil {
@@ -62,16 +56,6 @@ func ReadDeclaration(o object.Object) *Declaration {
 		}
 	}
 	return nil
-}
-
-func readShorthand(d *api.Dependency) *Declaration {
-	target := d.Spec.Target
-	if !target.Provisions() || target.Use != "" {
-		return nil
-	}
-
-	spec := api.ServiceInstanceSpec{Class: target.Class, Params: target.Params, DeletionPolicy: d.Spec.DeletionPolicy}
-	return &Declaration{Namespace: d.Namespace, Name: d.TargetService().Name, Spec: spec, Shorthand: d}
 }
 
 // InstanceKey returns the [Declaration.Key] of the provisioned instance that a Dependency
@@ -155,21 +139,6 @@ func DescribeMissingInstance(s State, instance object.Key) api.Problem {
 		p.Hint = api.DidYouMean(near)
 	}
 	return p
-}
-
-// CheckOverruled reports the settings of a shorthand that a ServiceInstance overrules.
-func CheckOverruled(s Getter, d *api.Dependency) *api.Problem {
-	hasSettings := d.Spec.Target.Params != nil || d.Spec.DeletionPolicy != ""
-	if _, isNamed := s.Get(InstanceKey(d)); !isNamed || !hasSettings {
-		return nil
-	}
-
-	name := InstanceKey(d).Name
-	return &api.Problem{
-		Code: api.CodeInstance, Path: ".spec.target",
-		Message: "its params and deletionPolicy have no effect, because ServiceInstance " + name + " declares its instance",
-		Hint:    fmt.Sprintf("move them to that instance, and write use: %q here", name),
-	}
 }
 
 // ReadInstanceStatus returns what the server has provisioned for a ServiceInstance or a

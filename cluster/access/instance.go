@@ -132,14 +132,6 @@ func FindBinding(s State, d *api.Dependency) *api.Binding {
 	return b
 }
 
-// MarkInstance completes the Offer of a Dependency's instance.
-//
-// Deprecated: Use [Declaration.MarkOffer].
-func MarkInstance(o object.Object, d *api.Dependency) (object.Object, error) {
-	declared := Declaration{Namespace: d.Namespace, Name: d.TargetService().Name, Spec: api.ServiceInstanceSpec{Class: d.Spec.Target.Class}}
-	return declared.MarkOffer(o, d.Status.Offer)
-}
-
 // MarkOffer completes the instance's Offer as the server does, and returns other objects
 // unchanged. pin, if it is set, has the Offer's UID.
 func (d *Declaration) MarkOffer(o object.Object, pin *api.PinnedOffer) (object.Object, error) {

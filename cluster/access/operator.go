@@ -21,14 +21,6 @@ type OperatorPlan struct {
 	Binding api.ExistingBinding
 }
 
-// FindOperator returns the operator that a Dependency asks for an instance, or nil.
-func FindOperator(s Getter, d *api.Dependency) *api.BlueprintOperator {
-	if !d.Spec.Target.Provisions() {
-		return nil
-	}
-	return FindClassOperator(s, d.Spec.Target.Class)
-}
-
 // FindClassOperator returns the operator that serves a class, or nil.
 func FindClassOperator(s Getter, name string) *api.BlueprintOperator {
 	class := Find[api.ServiceClass](s, api.ServiceClassKind.Key("", name))
@@ -39,15 +31,6 @@ func FindClassOperator(s Getter, name string) *api.BlueprintOperator {
 		return b.Spec.Operator
 	}
 	return nil
-}
-
-// ExpandOperator expands a Dependency for which FindOperator finds one.
-func ExpandOperator(s State, d *api.Dependency) (*OperatorPlan, []api.Problem) {
-	declared, problems := ResolveDeclaration(s, d)
-	if len(problems) > 0 {
-		return nil, problems
-	}
-	return ExpandOperated(s, declared)
 }
 
 // ExpandOperated expands an instance of a class for which FindClassOperator finds an operator.

@@ -2,7 +2,7 @@
 // form. It is pure: the API server and the compiler call the same functions
 // and reach the same verdict.
 //
-// The order is StrictJSON or Strict (is this JSON of that kind at all),
+// The order is Strict (is this JSON of that kind at all),
 // Default (fill in what the author left out), Reserved (for writers other than
 // the cluster itself), Validate. All of them report every problem they see,
 // not the first.
@@ -14,8 +14,6 @@
 //
 // Rules that need to see other objects are not here: dependency rules are in
 // cluster/access, preconditions and allocation in cluster/registry.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package admission
 
 import (

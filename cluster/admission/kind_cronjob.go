@@ -8,7 +8,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/schedule"
+	"github.com/writ-dev/writ/internal/schedule"
 )
 
 var cronJobStrategy = strategy{

@@ -7,7 +7,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/util/validation"
 
-	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
 )
 
@@ -30,19 +29,11 @@ func defaultMonitor(spec tree) {
 	}
 }
 
+// validateMonitor leaves the alerts to package alerting, which links PromQL.
 func (p *problems) validateMonitor(m *api.Monitor) {
 	p.validateWorkloadReference(".spec.workload", m.Spec.Workload)
 	p.validateMonitorEndpoint(".spec.metrics", m.Spec.Metrics)
 	p.validateMonitorEndpoint(".spec.status", m.Spec.Status)
-	if n := len(m.Spec.Alerts); n > alerting.MaxRules {
-		p.invalid(".spec.alerts", "has %d alerts, and the limit is %d", n, alerting.MaxRules)
-		return
-	}
-	for _, name := range sortedKeys(m.Spec.Alerts) {
-		for _, x := range alerting.Validate(name, m.Spec.Alerts[name]) {
-			p.add(x.Code, api.FieldPath(".spec.alerts", name)+x.Path, x.Hint, "%s", x.Message)
-		}
-	}
 }
 
 func (p *problems) validateMonitorEndpoint(at string, e *api.MonitorEndpoint) {

@@ -73,6 +73,7 @@ var clientKeys = []string{
 	api.AnnotationCanary,
 	api.AnnotationCanaryState,
 	api.AnnotationConfigUpdate,
+	api.AnnotationImplied,
 	api.AnnotationConfigVersion,
 	api.AnnotationHeld,
 	api.AnnotationHookRun,

@@ -112,3 +112,17 @@ func TestEveryKindHasASchema(t *testing.T) {
 		}
 	}
 }
+
+// StrictJSON is StrictTree for a document as text; it also reports duplicate
+// keys, of which decoding keeps only the last.
+func StrictJSON(k api.Kind, b []byte) []Problem {
+	v, err := object.Unmarshal(b)
+	if err != nil {
+		return []Problem{{Code: api.CodeInvalid, Message: "not JSON: " + err.Error()}}
+	}
+	tree, ok := v.(map[string]any)
+	if !ok {
+		return []Problem{{Code: api.CodeType, Message: "must be an object, not " + api.Describe(v)}}
+	}
+	return append(duplicateKeys(b), StrictTree(k, tree)...)
+}

@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/podsecurity"
+	"github.com/writ-dev/writ/internal/podsecurity"
 )
 
 // containerFields are the supported pod fields for containers, security and

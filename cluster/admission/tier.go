@@ -8,14 +8,6 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// CheckTier is ValidateTier with its warnings as text.
-//
-// Deprecated: Use ValidateTier.
-func CheckTier(o object.Object) ([]Problem, []string) {
-	invalid, mistakes := ValidateTier(o)
-	return invalid, formatWarnings(mistakes)
-}
-
 // ValidateTier returns what Reserved and Warnings report about api.AnnotationTier. It is
 // for documents that go to Kubernetes, which does not validate the annotation.
 func ValidateTier(o object.Object) (invalid, mistakes []Problem) {

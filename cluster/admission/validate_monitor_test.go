@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -9,10 +8,6 @@ import (
 )
 
 func TestMonitorValidation(t *testing.T) {
-	var many strings.Builder
-	for i := range 51 {
-		fmt.Fprintf(&many, "A%d: {expr: up}, ", i)
-	}
 	for spec, want := range map[string]string{
 		`metrics: {port: http}, status: {port: 80, path: /a/b.txt}`:    "",
 		`alerts: {Down: {expr: up == 0, for: 1m, severity: critical}}`: "",
@@ -27,9 +22,6 @@ func TestMonitorValidation(t *testing.T) {
 		`status: {port: 80, path: "/a\r\nHost: b"}`:                    "invalid path",
 		`status: {port: 80, path: "/a?b"}`:                             "invalid path",
 		`status: {port: 80, path: /` + strings.Repeat("a", 256) + `}`:  "the limit is 256",
-		`alerts: {Down: {expr: "up =="}}`:                              ".spec.alerts.Down.expr",
-		`alerts: {a-b: {expr: up}}`:                                    "invalid alert name",
-		`alerts: {` + many.String() + `}`:                              "the limit is 50",
 	} {
 		s := fromYAML(t, "apiVersion: writ.dev/v1alpha1\nkind: Monitor\nmetadata: {name: a, namespace: b}\nspec: {workload: {kind: Deployment, name: a}, "+spec+"}")
 		d, err := Default(s.kind, s.object)

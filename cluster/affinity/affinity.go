@@ -1,8 +1,6 @@
 // Package affinity tells whether a node and a pod want each other: by the
 // node's labels and taints, and the pod's selector, affinity and tolerations.
 // It is pure. Whether there is room is the scheduler's business.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package affinity
 
 import (

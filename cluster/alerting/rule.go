@@ -1,7 +1,5 @@
 // Package alerting compiles and evaluates alert rules. The server, 'writ check',
 // 'writ test' and the Kubernetes target share it. It stores and sends nothing.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package alerting
 
 import (
@@ -9,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"github.com/prometheus/prometheus/template"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 )
 
 // Limits of rules.
@@ -63,6 +63,34 @@ func Compile(s Subject, name string, r api.AlertRule) (Rule, error) {
 // ListWorkloadDefaults returns those of ListDefaults that a Monitor can replace or disable.
 func ListWorkloadDefaults() []Rule {
 	return slices.DeleteFunc(ListDefaults(), func(r Rule) bool { return !strings.Contains(r.Expr, LabelWorkloadKind) })
+}
+
+// ValidateMonitor returns the problems of a Monitor's alerts, except those that are as in old,
+// which is zero for a new Monitor.
+func ValidateMonitor(o, old object.Object) (problems []api.Problem) {
+	m, err := api.Decode[api.Monitor](o)
+	if err != nil {
+		return nil // admission reports it
+	}
+	if n := len(m.Spec.Alerts); n > MaxRules {
+		return []api.Problem{{Code: api.CodeInvalid, Path: ".spec.alerts", Message: fmt.Sprintf("has %d alerts, and the limit is %d", n, MaxRules)}}
+	}
+
+	var stored api.Monitor
+	if !old.IsZero() {
+		_ = old.Decode(&stored) // it was admitted
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(m.Spec.Alerts)) {
+		if was, ok := stored.Spec.Alerts[name]; ok && was == m.Spec.Alerts[name] {
+			continue
+		}
+		for _, p := range Validate(name, m.Spec.Alerts[name]) {
+			p.Path = api.FieldPath(".spec.alerts", name) + p.Path
+			problems = append(problems, p)
+		}
+	}
+	return problems
 }
 
 // Validate returns the problems of a rule. Their paths are relative to it, such as ".expr".

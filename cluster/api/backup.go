@@ -21,7 +21,7 @@ type VolumeState struct {
 	// FreeBytes is how much more the node can store before it comes under disk
 	// pressure.
 	FreeBytes int64 `json:"freeBytes"`
-	// CanReplace reports whether both the server and the node's agent can replace the data.
+	// CanReplace is always true. Clients of protocol level 1 require it.
 	CanReplace bool `json:"canReplace,omitempty"`
 	// IsAwaited reports whether a running replacement may still move data to this volume.
 	IsAwaited bool `json:"isAwaited,omitempty"`

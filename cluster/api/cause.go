@@ -1,8 +1,6 @@
 package api
 
 import (
-	"strings"
-
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
@@ -25,8 +23,5 @@ func IsLeaderLost(err error) bool {
 	return apierrors.HasStatusCause(err, CauseLeaderLost) || apierrors.IsServiceUnavailable(err) && err.Error() == MessageLeaderLost
 }
 
-// IsRevoked reports whether err has [CauseRevoked], or the message that older servers
-// send without it.
-func IsRevoked(err error) bool {
-	return apierrors.HasStatusCause(err, CauseRevoked) || apierrors.IsUnauthorized(err) && strings.Contains(err.Error(), " is revoked")
-}
+// IsRevoked reports whether err has [CauseRevoked].
+func IsRevoked(err error) bool { return apierrors.HasStatusCause(err, CauseRevoked) }

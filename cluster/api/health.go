@@ -12,15 +12,13 @@ const PathNodeHealth = "/writ/v1/node-health"
 // a Report of package cluster/health.
 const PathHealth = "/writ/v1/health"
 
-// NodeHealth is the health report of a node's agent. If Error or Outdated is set, the
-// fields after them are zero.
+// NodeHealth is the health report of a node's agent. If Error is set, the
+// fields after it are zero.
 type NodeHealth struct {
 	// Name is the name of the node.
 	Name string `json:"name"`
 	// Error is why the report could not be read.
 	Error string `json:"error,omitempty"`
-	// Outdated marks an agent that is too old to provide the report.
-	Outdated bool `json:"outdated,omitempty"`
 
 	// Time is the time on the node's clock.
 	Time time.Time `json:"time,omitzero"`
@@ -35,19 +33,16 @@ type NodeHealth struct {
 	// Volumes are the names in the node's volume directory, or nil if it cannot be
 	// read.
 	Volumes []string `json:"volumes,omitzero"`
-	// VolumeRecords has what the node remembers of those volumes, by name. Older agents
-	// remember nothing.
+	// VolumeRecords has what the node remembers of those volumes, by name.
 	VolumeRecords map[string]VolumeRecord `json:"volumeRecords,omitempty"`
 	// BackupPauses has the current or latest backup pause of those volumes, by name. A
 	// volume whose latest backup needed no pause has no entry.
 	BackupPauses map[string]BackupPause `json:"backupPauses,omitempty"`
 	// RuntimeError is why the container runtime did not respond.
 	RuntimeError string `json:"runtimeError,omitempty"`
-	// Tunnels has the result of a probe of each other node, by name. It is nil if the
-	// agent is too old to send and answer probes.
+	// Tunnels has the result of a probe of each other node, by name.
 	Tunnels map[string]TunnelProbe `json:"tunnels,omitzero"`
-	// Ports are the ports on which the node serves Ingresses. It is nil if the agent is too
-	// old to report them.
+	// Ports are the ports on which the node serves Ingresses.
 	Ports []PublishedPort `json:"ports,omitzero"`
 }
 

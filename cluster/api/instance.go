@@ -14,6 +14,10 @@ const (
 	// AnnotationDataVersion on an instance's claim is the version of the server that created its data.
 	AnnotationDataVersion = "writ.dev/data-version"
 
+	// AnnotationImplied marks a ServiceInstance that rendering has made of a Dependency on a
+	// dedicated or shared instance. Its value is "dedicated" or "shared".
+	AnnotationImplied = "writ.dev/implied"
+
 	// InstanceNamed is the tenancy of an instance that a ServiceInstance declares.
 	InstanceNamed = "named"
 )

@@ -79,8 +79,6 @@ type MemberStatus struct {
 	// encrypted.
 	EncryptionKey string `json:"encryptionKey,omitempty"`
 
-	// Older servers neither report nor pass on the following fields.
-
 	// ExternalCertificateExpires is when the serving certificate from another CA
 	// expires, if there is one.
 	ExternalCertificateExpires time.Time `json:"externalCertificateExpires,omitzero"`
@@ -90,10 +88,12 @@ type MemberStatus struct {
 	Time time.Time `json:"time,omitzero"`
 	// Clock is the offset of that clock from the responding server's.
 	Clock *ClockOffset `json:"clock,omitempty"`
-	// Features has the names of the member's features, as in package cluster/feature, separated
-	// by commas. Read it with [SplitList].
+	// Features declares the member's protocol level, as a name of the form protocol-N among others.
 	Features string `json:"features,omitempty"`
 }
+
+// GetProtocol returns the member's protocol level.
+func (m MemberStatus) GetProtocol() int { return ReadProtocol(SplitList(m.Features)) }
 
 // RunsOn reports whether the member's host is the name or an address of a node.
 func (m MemberStatus) RunsOn(node *corev1.Node) bool {

@@ -1,6 +1,6 @@
 package api
 
-import "github.com/writ-dev/writ/lang/spelling"
+import "github.com/writ-dev/writ/internal/spelling"
 
 // Nearest returns the candidate that s is most likely a typo of, or "" if none is
 // close. A candidate that differs only in case wins. Otherwise it is the one with the

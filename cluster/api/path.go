@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/writ-dev/writ/lang/pathexpr"
+	"github.com/writ-dev/writ/internal/pathexpr"
 )
 
 // FieldPath appends a field to a JSON path: ".spec" and "replicas" give

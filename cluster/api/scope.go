@@ -9,8 +9,7 @@ import "github.com/writ-dev/writ/cluster/object"
 //   - the Dependencies of other namespaces whose target or recorded consent is in the scope;
 //   - the ExternalName Services of other namespaces that stand for a Service in the scope.
 //
-// A Dependency that still waits for any instance refers to [ClusterScope]. Older servers
-// reject the selector as a bad request.
+// A Dependency that still waits for any instance refers to [ClusterScope].
 const FieldRefersTo = "refersTo"
 
 // ClusterScope is the scope of the objects that belong to no namespace.

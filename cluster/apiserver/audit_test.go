@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/apiserver"
-	"github.com/writ-dev/writ/cluster/audit"
+	"github.com/writ-dev/writ/cluster/internal/audit"
 	"github.com/writ-dev/writ/cluster/store"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // startAudited is start with an audit log; read stops the server and returns

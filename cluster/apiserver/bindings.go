@@ -33,10 +33,6 @@ func (s *Server) serveBindingFiles(w http.ResponseWriter, r *http.Request) error
 		return err
 	}
 
-	// An older agent would start the pod without them.
-	if (len(files.Variables) > 0 || files.Incomplete != "") && r.URL.Query().Get("variables") != "true" {
-		return apierrors.NewBadRequest("the pod's bindings need a newer agent; upgrade node " + node)
-	}
 	s.sendValue(w, r, http.StatusOK, files)
 	return nil
 }

@@ -16,10 +16,10 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/auth"
-	"github.com/writ-dev/writ/cluster/imagearchive"
 	"github.com/writ-dev/writ/cluster/internal/imagestore"
 	"github.com/writ-dev/writ/cluster/registry"
 	"github.com/writ-dev/writ/cluster/volume"
+	"github.com/writ-dev/writ/internal/imagearchive"
 )
 
 // maxUpload bounds the body of an upload: the blobs, the manifest and the tar headers.

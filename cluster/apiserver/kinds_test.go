@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // sampleBodies has the fields of a valid object, by kind.

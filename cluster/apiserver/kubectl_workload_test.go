@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 const anImage = "registry.example/tidy@sha256:0000000000000000000000000000000000000000000000000000000000000000"

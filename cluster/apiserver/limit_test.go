@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // TestUnfinished: who stops in the middle of a request is answered over HTTP/1.1.

@@ -59,7 +59,6 @@ func TestLogSearchMergesNodes(t *testing.T) {
 			_ = result.Encode(w)
 		})
 	}
-	startLogAgent(t, h, "old", http.NotFound)
 	startLogAgent(t, h, "down", nil).Close()
 	startLogAgent(t, h, "cut", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, `{"lines":1}`) })
 
@@ -68,10 +67,10 @@ func TestLogSearchMergesNodes(t *testing.T) {
 	for _, l := range result.Lines {
 		text += string(l.Text)
 	}
-	if err != nil || text != "123" || result.IsComplete() || len(result.Notes) != 3 {
+	if err != nil || text != "123" || result.IsComplete() || len(result.Notes) != 2 {
 		t.Fatalf("got %q, %v, %v", text, result.Notes, err)
 	}
-	for i, want := range []string{"node cut did not answer", "node down did not answer", "node old is too old"} {
+	for i, want := range []string{"node cut did not answer", "node down did not answer"} {
 		if !strings.HasPrefix(result.Notes[i].Message, want) {
 			t.Errorf("got %q, want %q", result.Notes[i].Message, want)
 		}

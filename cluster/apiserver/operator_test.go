@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/writ-dev/writ/cluster/controllers"
+
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -30,7 +32,6 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/writ-dev/writ/cluster/controller"
-	"github.com/writ-dev/writ/cluster/controllers/gc"
 	"github.com/writ-dev/writ/cluster/registry"
 )
 
@@ -180,7 +181,7 @@ func TestOperator(t *testing.T) {
 	core := clientset(t, config)
 	ctx := t.Context()
 	// An operator may make something just after its widget has gone.
-	collector, err := gc.New(controller.Env{Client: h.registry.As(registry.System)})
+	collector, err := controllers.Select("gc")[0](controller.Env{Client: h.registry.As(registry.System)})
 	if err != nil {
 		t.Fatal(err)
 	}

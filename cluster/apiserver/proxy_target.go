@@ -15,8 +15,8 @@ import (
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/cluster/registry"
+	"github.com/writ-dev/writ/internal/podstate"
 )
 
 // proxyTarget is the pod and port that a proxied request goes to.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // These went wrong elsewhere; each names where.

@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/custom"
+	"github.com/writ-dev/writ/cluster/internal/custom"
 )
 
 // node is a part of an OpenAPI document.

@@ -6,8 +6,6 @@
 // Everything is bounded: bodies, requests at once, watches at once, the time
 // of a request, and the time that a client may take to read what it asked for.
 // All open watches end, cleanly, when the server stops.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package apiserver
 
 import (
@@ -25,13 +23,13 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
-	"github.com/writ-dev/writ/cluster/agents"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/audit"
 	"github.com/writ-dev/writ/cluster/auth"
-	"github.com/writ-dev/writ/cluster/fair"
+	"github.com/writ-dev/writ/cluster/internal/agents"
+	"github.com/writ-dev/writ/cluster/internal/audit"
 	"github.com/writ-dev/writ/cluster/metrics"
 	"github.com/writ-dev/writ/cluster/registry"
+	"github.com/writ-dev/writ/internal/fair"
 )
 
 // The bounds of the server.
@@ -152,7 +150,7 @@ func (s *Server) routes() {
 	s.mux.HandleFunc("GET /writ/v1/cluster-info", s.serveClusterInfo)
 	s.addRoute(Route{Pattern: "GET " + api.PathBindingFiles + "{namespace}/{pod}", Serve: s.serveBindingFiles})
 	s.addRoute(Route{Pattern: "GET " + api.PathWorkloadBindings + "{namespace}/{kind}/{name}", Serve: s.serveWorkloadBindings})
-	s.addRoute(Route{Pattern: "GET " + api.PathFeatures, Serve: s.serveFeatures})
+	s.addRoute(Route{Pattern: "GET " + api.PathProtocol, Serve: s.serveProtocol})
 	s.addRoute(Route{Pattern: "GET " + api.PathLogOwner + "{namespace}/{pod}", Serve: s.serveLogOwner})
 	for _, route := range s.o.Routes {
 		s.addRoute(route)

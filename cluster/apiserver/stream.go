@@ -16,7 +16,7 @@ import (
 	"k8s.io/streaming/pkg/httpstream"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/podstate"
+	"github.com/writ-dev/writ/internal/podstate"
 )
 
 // The subresources of a pod that take the connection over.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // TestCopyBothToTheEnd: a client that is still sending gets all that the agent said

@@ -18,7 +18,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/rbac"
 	"github.com/writ-dev/writ/cluster/registry"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // servedResources has every served resource with its subresources. Before adding

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 func (k *kubectl) expect(t *testing.T, command, want string) {

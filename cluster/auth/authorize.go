@@ -61,7 +61,7 @@ func Authorize(u User, a Attributes, f Facts) Decision {
 	if u.Node() != "" && (strings.HasPrefix(a.Path, api.PathBindingFiles) || strings.HasPrefix(a.Path, api.PathLogOwner)) {
 		return allow("nodes may do this for their pods") // the handler checks the pod
 	}
-	if a.Path == api.PathFeatures && u.In(GroupAuthenticated) {
+	if a.Path == api.PathProtocol && u.In(GroupAuthenticated) {
 		return allow("every user may read the cluster's features")
 	}
 	if strings.HasPrefix(a.Path, api.PathImages) {

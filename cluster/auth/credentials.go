@@ -18,8 +18,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/internal/validity"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 // The names of users and groups.

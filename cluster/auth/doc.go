@@ -7,6 +7,4 @@
 // certificate's subject is written here, not taken from the request.
 //
 // Files are written whole or not at all and readable by their owner only.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package auth

@@ -10,7 +10,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 const pendingSuffix = ".pending"
@@ -93,10 +93,3 @@ func finishPair(certPath, keyPath string) error {
 // WriteFile writes credentials atomically and durably. Only its owner can read a
 // new file; root creates it for the owner of the directory.
 func WriteFile(path string, b []byte) error { return atomicfile.WriteFile(path, b, credentialFile) }
-
-// ReplaceFile is WriteFile for content that fill writes to a temporary file.
-//
-// Deprecated: Use atomicfile.Write.
-func ReplaceFile(path string, fill func(*os.File) error) error {
-	return atomicfile.Write(path, credentialFile, fill)
-}

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 const (

@@ -1,9 +1,7 @@
 // Package backuprecord reads and writes what a cluster remembers of its backups.
 //
-// Each schedule has a ConfigMap of its own, so that neither a manual backup nor a client
-// of an earlier release can erase its failure or its due time.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
+// Each schedule has a ConfigMap of its own, so that a manual backup cannot erase
+// its failure or its due time.
 package backuprecord
 
 import (
@@ -155,6 +153,8 @@ func decode(stored map[string]*corev1.ConfigMap) (_ *Records, damaged []string) 
 			records.HasDamagedSchedule = records.HasDamagedSchedule || name != api.BackupRecordName
 		}
 	}
+
+	records.upgrade()
 	return &records, damaged
 }
 

@@ -1,6 +1,7 @@
 package backuprecord
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"slices"
@@ -9,20 +10,25 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 )
 
-// The summary's Next and Failure mirror the schedules, for scripts and for servers of
-// earlier releases. A schedule that runs an earlier release has only these two fields.
-
-// UnnamedID stands for the ID of a schedule that an earlier release has recorded.
-const UnnamedID = "unnamed"
+// unnamedID is the ID of a schedule whose destination is unknown.
+const unnamedID = "unnamed"
 
 // ID returns the short name of a schedule, which depends only on its identity.
 func ID(s api.BackupSchedule) string {
+	if s.Destination == "" {
+		return unnamedID
+	}
+
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %t", s.Destination, s.Host, s.Volumes))
 	return fmt.Sprintf("%x", sum[:4])
 }
 
 // Describe names a schedule by its content and its destination.
 func Describe(s api.BackupSchedule) string {
+	if s.Destination == "" {
+		return "backup"
+	}
+
 	text := "backup of objects to " + s.Destination
 	if s.Volumes {
 		text = "backup to " + s.Destination
@@ -42,53 +48,48 @@ func (r *Records) Find(id string) (_ api.BackupSchedule, ok bool) {
 	return r.Schedules[i], true
 }
 
-// HasUnnamedSchedule reports whether the summary's due time and failure are the only
-// record of a schedule, because an earlier release ran it.
-func (r *Records) HasUnnamedSchedule() bool {
-	return len(r.Schedules) == 0 && !r.Summary.Next.IsZero()
-}
-
-// HasUnnamedFailure reports whether the summary has a failure that no schedule has.
-func (r *Records) HasUnnamedFailure() bool {
-	isMirrored := slices.ContainsFunc(r.Schedules, func(s api.BackupSchedule) bool { return s.Failure == r.Summary.Failure })
-	return r.Summary.Failure != "" && !isMirrored
-}
-
-// Put adds a schedule, or replaces its record.
+// Put adds a schedule, or replaces its record. It also replaces a schedule whose destination
+// is unknown.
 func (r *Records) Put(schedule api.BackupSchedule) {
+	r.Remove(unnamedID)
 	r.Remove(ID(schedule))
-
-	keepsFailure := r.HasUnnamedFailure()
 	r.Schedules = append(r.Schedules, schedule)
-	r.mirrorSchedules(keepsFailure)
 }
 
-// Remove forgets the schedule with an ID, and any unnamed schedule.
-func (r *Records) Remove(id string) {
-	keepsFailure := r.HasUnnamedFailure() && !r.HasUnnamedSchedule()
-	r.Schedules = slices.DeleteFunc(r.Schedules, func(s api.BackupSchedule) bool { return ID(s) == id })
-	r.mirrorSchedules(keepsFailure)
-}
-
-// ClearFailure ends the failure of a manual backup. The failures of schedules stay.
-func (r *Records) ClearFailure() {
-	if !r.HasUnnamedSchedule() {
-		r.mirrorSchedules(false)
+// FindPrevious returns the record that Put would replace.
+func (r *Records) FindPrevious(schedule api.BackupSchedule) (_ api.BackupSchedule, isOwn bool) {
+	previous, isOwn := r.Find(ID(schedule))
+	if unnamed, ok := r.Find(unnamedID); ok {
+		previous.Failure = unnamed.Failure
 	}
+	return previous, isOwn
 }
 
-func (r *Records) mirrorSchedules(keepsFailure bool) {
-	r.Summary.Next = time.Time{}
-	if !keepsFailure {
+// Remove forgets the schedule with an ID.
+func (r *Records) Remove(id string) {
+	r.Schedules = slices.DeleteFunc(r.Schedules, func(s api.BackupSchedule) bool { return ID(s) == id })
+}
+
+// Summarize returns the summary with the earliest due time and a failure of the schedules.
+func (r *Records) Summarize() *api.BackupRecord {
+	summary := r.Summary
+	for _, s := range r.Schedules {
+		if summary.Next.IsZero() || s.Due.Before(summary.Next) {
+			summary.Next = s.Due
+		}
+		summary.Failure = cmp.Or(summary.Failure, s.Failure)
+	}
+	return &summary
+}
+
+// upgrade converts the records of earlier releases, which stored the result of Summarize.
+// Before schedules had records of their own, that was all that was known of one.
+func (r *Records) upgrade() {
+	if len(r.Schedules) == 0 && !r.Summary.Next.IsZero() {
+		r.Schedules = []api.BackupSchedule{{LastSuccess: r.Summary.Objects, Due: r.Summary.Next, Failure: r.Summary.Failure}}
+	}
+	if slices.ContainsFunc(r.Schedules, func(s api.BackupSchedule) bool { return s.Failure == r.Summary.Failure }) {
 		r.Summary.Failure = ""
 	}
-
-	for _, s := range r.Schedules {
-		if r.Summary.Next.IsZero() || s.Due.Before(r.Summary.Next) {
-			r.Summary.Next = s.Due
-		}
-		if r.Summary.Failure == "" {
-			r.Summary.Failure = s.Failure
-		}
-	}
+	r.Summary.Next = time.Time{}
 }

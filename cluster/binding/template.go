@@ -4,8 +4,6 @@
 // A Value keeps credentials apart from the text around them. So one result serves
 // checks, which know no credential, Writ's server, which fills them in, and the compiler
 // for Kubernetes, which refers to them.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package binding
 
 import (

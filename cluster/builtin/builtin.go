@@ -3,8 +3,6 @@
 // of OpenAPI v3. The program in gen makes it of the Kubernetes Go types and of
 // what their sources say in comments, which the running program cannot see:
 // enumerations, how lists are merged, what is replaced as a whole.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package builtin
 
 import (

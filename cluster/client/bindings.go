@@ -11,7 +11,7 @@ import (
 // BindingFiles returns the binding files, including credentials, of the pod with the
 // given name and UID. The client must be authenticated as the pod's node.
 func (c *Client) BindingFiles(ctx context.Context, namespace, pod, uid string) (files api.BindingFiles, err error) {
-	query := url.Values{"uid": {uid}, "variables": {"true"}}
+	query := url.Values{"uid": {uid}, "variables": {"true"}} // a leader of protocol level 1 requires variables
 	err = c.call(ctx, request{method: http.MethodGet, path: api.PathBindingFiles + namespace + "/" + pod, query: query}, maxObject, &files)
 	return files, err
 }

@@ -2,21 +2,17 @@ package client
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/url"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/api"
 )
 
-// ImageStatus reports whether an image has been uploaded to a namespace. The error
-// wraps [errors.ErrUnsupported] if the server does not store images.
+// ImageStatus reports whether an image has been uploaded to a namespace.
 func (c *Client) ImageStatus(ctx context.Context, namespace, digest string) (api.ImageStatus, error) {
 	return c.callImage(ctx, request{method: http.MethodGet, path: api.PathImages + namespace + "/" + digest})
 }
@@ -52,12 +48,6 @@ func newPodImageRequest(pod *corev1.Pod, path string) request {
 
 func (c *Client) callImage(ctx context.Context, r request) (status api.ImageStatus, err error) {
 	err = c.call(ctx, r, maxError, &status)
-	// A server without the route refuses the path, not the resource.
-	if refusal, ok := errors.AsType[*apierrors.StatusError](err); ok && (apierrors.IsNotFound(err) || apierrors.IsForbidden(err)) {
-		if details := refusal.ErrStatus.Details; details == nil || details.Kind != api.ResourceImages {
-			return status, fmt.Errorf("%s stores no images: %w", c.base.Host, errors.ErrUnsupported)
-		}
-	}
 	return status, err
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // SearchLogs searches the logs that the nodes retain, including those of deleted pods.
-// On Kubernetes and older Writ servers, the error is NotFound or Forbidden.
+// On Kubernetes, the error is NotFound or Forbidden.
 func (c *Client) SearchLogs(ctx context.Context, q api.LogQuery) (api.LogResult, error) {
 	if _, err := buildPath(api.Pod, api.Pod.Key(q.Namespace, q.Name)); err != nil {
 		return api.LogResult{}, err

@@ -23,15 +23,14 @@ func (c *Client) ClusterStatus(ctx context.Context, digest bool) (status api.Clu
 	return status, c.explainMissingRoute(err)
 }
 
-// NodeHealth returns the health report of every node's agent. The error is NotFound if
-// the leader is too old to support it.
+// NodeHealth returns the health report of every node's agent.
 func (c *Client) NodeHealth(ctx context.Context) (nodes []api.NodeHealth, err error) {
 	err = c.call(ctx, request{method: http.MethodGet, path: api.PathNodeHealth}, maxObject, &nodes)
 	return nodes, err
 }
 
 // CheckHealth has the leader run the health checks, and returns a Report of package
-// cluster/health. The error is NotFound if the leader is too old to support it.
+// cluster/health.
 func (c *Client) CheckHealth(ctx context.Context) (report json.RawMessage, err error) {
 	err = c.call(ctx, request{method: http.MethodGet, path: api.PathHealth}, maxList, &report)
 	return report, err
@@ -74,4 +73,16 @@ func (c *Client) CreateServerToken(ctx context.Context, expires time.Time) (stri
 		err = c.call(ctx, request{method: http.MethodPost, path: api.PathServerTokens, body: body}, maxError, &token)
 	}
 	return token.Token, err
+}
+
+// ReadProtocol returns the protocol levels of the members of Writ's cluster.
+func (c *Client) ReadProtocol(ctx context.Context) (*api.ProtocolReport, error) {
+	report := new(api.ProtocolReport)
+	err := c.call(ctx, request{method: http.MethodGet, path: api.PathProtocol}, maxObject, report)
+
+	// A leader of level 0 forbids an unknown path to everyone but administrators.
+	if err != nil && !apierrors.IsNotFound(err) && !apierrors.IsForbidden(err) {
+		return nil, fmt.Errorf("read the cluster's protocol levels: %w", err)
+	}
+	return report, nil
 }

@@ -16,7 +16,7 @@ import (
 	"sync"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 // serverList tracks the servers of a cluster, and which of them is in use.

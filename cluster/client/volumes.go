@@ -11,7 +11,7 @@ import (
 )
 
 // OpenBackupWithVolumes is like [Client.OpenBackup], but the backup includes the
-// volumes and the uploaded images. An older server omits them.
+// volumes and the uploaded images.
 func (c *Client) OpenBackupWithVolumes(ctx context.Context) (io.ReadCloser, error) {
 	return c.openBackup(ctx, url.Values{"volumes": {"true"}})
 }
@@ -31,7 +31,7 @@ func (c *Client) RestoreVolume(ctx context.Context, name string, write func(io.W
 
 // ReplaceVolume is like [Client.RestoreVolume] for a volume that has data. That data becomes
 // the new claim keptClaim, and the volume's pods are deleted so that their controllers create
-// them again. [api.VolumeState.CanReplace] tells whether the cluster supports it.
+// them again.
 func (c *Client) ReplaceVolume(ctx context.Context, name, keptClaim string, write func(io.Writer) error) error {
 	r := request{method: http.MethodPut, path: api.PathVolumes + url.PathEscape(name) + "/replace", query: url.Values{"keep": {keptClaim}}}
 	return c.sendVolume(ctx, r, write)

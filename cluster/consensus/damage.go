@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/store"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 // explainRead adds the remedy to an error of reading the log or a snapshot.

@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/store"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 // dirFormat is the version of everything in a data directory: the log, its

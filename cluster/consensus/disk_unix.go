@@ -7,8 +7,8 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
-	"github.com/writ-dev/writ/cluster/diskspace"
+	"github.com/writ-dev/writ/internal/atomicfile"
+	"github.com/writ-dev/writ/internal/diskspace"
 )
 
 var errLocked = errors.New("locked")

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/consensus"
+	"github.com/writ-dev/writ/cluster/internal/proposertest"
 	"github.com/writ-dev/writ/cluster/store"
-	"github.com/writ-dev/writ/cluster/store/proposertest"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 const fullVariable = "WRIT_TEST_FULL_DIR"

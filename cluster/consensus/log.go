@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/writ-dev/writ/cluster/seal"
+	"github.com/writ-dev/writ/internal/seal"
 )
 
 // logStore is the write-ahead log, for entries and for Raft's few variables. It is

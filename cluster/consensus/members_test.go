@@ -17,8 +17,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/seal"
 	"github.com/writ-dev/writ/cluster/store"
+	"github.com/writ-dev/writ/internal/seal"
 )
 
 // testGroup is members with real disks, each with its own key, connected by pipes.

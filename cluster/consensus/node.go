@@ -14,11 +14,9 @@
 // Only the leader proposes, and a Term confirms that its state is current.
 //
 // With keys, everything that is somebody's data is sealed before it is written
-// to disk; see cluster/seal.
+// to disk; see internal/seal.
 //
 // The package never looks into an object, and never decides what is proposed.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package consensus
 
 import (
@@ -33,8 +31,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/writ-dev/writ/cluster/seal"
 	"github.com/writ-dev/writ/cluster/store"
+	"github.com/writ-dev/writ/internal/seal"
 )
 
 // Options configure a Node. Dir and Store are required.

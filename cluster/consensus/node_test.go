@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/consensus"
+	"github.com/writ-dev/writ/cluster/internal/proposertest"
 	"github.com/writ-dev/writ/cluster/store"
-	"github.com/writ-dev/writ/cluster/store/proposertest"
 )
 
 func open(t testing.TB, o consensus.Options) (*consensus.Node, error) {

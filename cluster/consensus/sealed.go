@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/seal"
 	"github.com/writ-dev/writ/cluster/store"
+	"github.com/writ-dev/writ/internal/seal"
 )
 
 // sealedFile names the key with which everything in the directory is sealed.

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/consensus"
-	"github.com/writ-dev/writ/cluster/seal"
+	"github.com/writ-dev/writ/cluster/internal/proposertest"
 	"github.com/writ-dev/writ/cluster/store"
-	"github.com/writ-dev/writ/cluster/store/proposertest"
+	"github.com/writ-dev/writ/internal/seal"
 )
 
 // holders returns the files below dir that hold text.

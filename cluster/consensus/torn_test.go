@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/cluster/consensus"
+	"github.com/writ-dev/writ/cluster/internal/proposertest"
 	"github.com/writ-dev/writ/cluster/store"
-	"github.com/writ-dev/writ/cluster/store/proposertest"
 )
 
 // TestTornWrite cuts the last write to the log at several places, as a power

@@ -23,6 +23,4 @@
 //		Reconciler: r,
 //	})
 //	err = c.Run(ctx) // until ctx ends
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package controller

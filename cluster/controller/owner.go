@@ -20,12 +20,6 @@ func ControllerReference(k api.Kind, owner object.Object) metav1.OwnerReference 
 	}
 }
 
-// ControlledBy reports whether o's controller is the object with that UID.
-func ControlledBy(o object.Object, uid string) bool {
-	r := o.Controller()
-	return r != nil && r.UID == uid
-}
-
 // IsControlledBy is ControlledBy for a reference that also has the owner's kind and
 // name. Admission restricts only references to workloads, so the UID alone proves nothing.
 func IsControlledBy(o, owner object.Object) bool {

@@ -2,8 +2,6 @@
 // quantities by value, keyed lists by key, zero, empty and null like absent
 // where the type makes no difference. What a type means is read from the Go
 // types of the kinds served. It is pure, and numbers stay exact throughout.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package diff
 
 import (
@@ -136,9 +134,6 @@ func keyList(keys []string, list []any) []any {
 	}
 	return names
 }
-
-// Equal reports whether two objects mean the same.
-func Equal(k api.Kind, a, b map[string]any) bool { return len(Compare(k, a, b)) == 0 }
 
 // Identical reports whether two decoded JSON values are the same, in spelling too.
 func Identical(a, b any) bool {

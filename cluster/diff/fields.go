@@ -11,31 +11,7 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// Set is a set of an object's fields. In JSON it is the form that
-// metadata.managedFields has, metav1.FieldsV1: a step is "f:name" for a member
-// and `k:{"name":"web"}` for an element of a keyed list, "." stands for the
-// element itself, and what has no steps below it is in the set as a whole.
-type Set map[string]Set
-
-// Paths lists the fields, sorted, as paths like those of Change.
-func (s Set) Paths() []string {
-	var out []string
-	s.paths("", &out)
-	slices.Sort(out)
-	return out
-}
-
-func (s Set) paths(at string, out *[]string) {
-	for step, below := range s {
-		if path := appendStep(at, step); len(below) == 0 {
-			*out = append(*out, path)
-		} else {
-			below.paths(path, out)
-		}
-	}
-}
-
-// walkFields visits the paths of a Set that was decoded as plain JSON.
+// walkFields visits the paths of a metav1.FieldsV1 that was decoded as plain JSON.
 func walkFields(set any, at string, visit func(path string)) {
 	steps, _ := set.(map[string]any)
 	for step, v := range steps {

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/lang/pathexpr"
+	"github.com/writ-dev/writ/internal/pathexpr"
 )
 
 // Keyed rewrites a path that names list elements by index or selector, within tree, into

@@ -2,8 +2,6 @@
 // once, as PodDisruptionBudgets have it. It is pure. The registry asks it inside
 // of the transaction that evicts a pod and writes the answer into the budget's
 // status there: so two evictions never spend the same allowance.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package disruption
 
 import (
@@ -21,7 +19,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/podstate"
+	"github.com/writ-dev/writ/internal/podstate"
 )
 
 // State is where pods and their workloads are. An empty namespace means all.

@@ -7,8 +7,6 @@
 // Nothing but the given variables is visible: no clock, environment or file.
 // Maps are walked in the order of their keys, so that equal inputs give equal
 // results and messages.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package expression
 
 import (

@@ -67,12 +67,7 @@ func checkBackupSchedules(r *Report, f Facts) {
 		report(backuprecord.Describe(s), state, "correct the cause, then restart 'writ backup --schedule' or wait for its next attempt", suggestRetiring(backuprecord.ID(s)))
 	}
 
-	records := backuprecord.Records{Summary: *f.Backup, Schedules: f.BackupSchedules}
-	switch {
-	case records.HasUnnamedSchedule():
-		state := periodic{lastSuccess: f.Backup.Objects, due: f.Backup.Next, failure: f.Backup.Failure}
-		report("backup", state, "correct the cause, and restart 'writ backup --schedule'", suggestRetiring(backuprecord.UnnamedID))
-	case records.HasUnnamedFailure():
+	if f.Backup.Failure != "" {
 		report("backup", periodic{failure: f.Backup.Failure}, "correct the cause, and run 'writ backup' again", "")
 	}
 }

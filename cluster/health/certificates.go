@@ -52,11 +52,7 @@ func checkCertificates(r *Report, f Facts) {
 		}
 		// No certificate outlasts the CA, so renewal cannot help one that ends with it.
 		if end := m.CertificateExpires; m.Error == "" && !end.Equal(external) && !end.Equal(ca) {
-			v := validity{subject: nameServer(m), end: end, notice: renewedNotice, remedy: "renewal has failed: check its clock, disk and log, and restart it"}
-			if m.Disk == nil { // an older release does not say which certificate this is
-				v.notice, v.remedy = externalNotice, "replace its --tls-cert-file, or else check its clock and restart it"
-			}
-			all = append(all, v)
+			all = append(all, validity{subject: nameServer(m), end: end, notice: renewedNotice, remedy: "renewal has failed: check its clock, disk and log, and restart it"})
 		}
 	}
 	for _, n := range r.Nodes {

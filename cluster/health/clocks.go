@@ -33,11 +33,7 @@ func checkClocks(r *Report, f Facts) {
 		}
 	}
 
-	if f.IsOnServer {
-		return
-	}
-	if s.CallerClock == nil {
-		r.AddUnchecked(Clocks, "clock of this machine", "the server that answered runs an older release")
+	if f.IsOnServer || s.CallerClock == nil {
 		return
 	}
 	checkClock(r, subject{text: "this machine"}, reference, rebase(s.CallerClock))

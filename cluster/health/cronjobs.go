@@ -10,7 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/writ-dev/writ/cluster/schedule"
+	"github.com/writ-dev/writ/internal/schedule"
 )
 
 // listingDelay is how long a new Job may be absent from a list that was read beside its CronJob.

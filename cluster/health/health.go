@@ -3,13 +3,11 @@
 // A [Reader] gathers [Facts], and [Evaluate] is a pure function of them. Every server
 // does both in each round of its monitoring, which turns the problems into series and
 // alerts, and the leader does so for writ status and the web page. A client runs the
-// checks itself only if no leader does: without a quorum, without an administrator's
-// rights, or against an older release.
+// checks itself only if no leader does: without a quorum, or without an administrator's
+// rights.
 //
 // Whatever could not be read is listed as unchecked, and a cluster with anything
 // unchecked is never called healthy.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package health
 
 import (
@@ -22,6 +20,7 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/backuprecord"
 )
 
 // Facts are what is known of a cluster. A nil pointer or list was not read, and
@@ -98,7 +97,11 @@ func CheckObjects(f Facts) Report {
 }
 
 func runChecks(f Facts, steps ...func(*Report, Facts)) Report {
-	r := Report{ServerStatus: f.Servers, Backup: f.Backup, BackupSchedules: f.BackupSchedules, CheckedAt: f.Now, unknown: unknownSet{}}
+	r := Report{ServerStatus: f.Servers, BackupSchedules: f.BackupSchedules, CheckedAt: f.Now, unknown: unknownSet{}}
+	if f.Backup != nil {
+		r.Backup = (&backuprecord.Records{Summary: *f.Backup, Schedules: f.BackupSchedules}).Summarize()
+	}
+
 	for _, step := range steps {
 		step(&r, f)
 	}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/feature"
 	"github.com/writ-dev/writ/cluster/volume"
 )
 
@@ -103,7 +102,6 @@ func TestRules(t *testing.T) {
 		"low server":   {func() { server.Disk.FreeBytes = 100 << 20 }, "ServerDiskLow server s1"},
 		"unknown disk": {func() { server.Disk = &api.DiskSpace{Error: "EIO"} }, "?servers"},
 		"versions":     {func() { server.Version = "v1.1.0" }, "MixedVersions cluster"},
-		"old server":   {func() { server.Disk, server.Clock = nil, nil }, "MixedVersions cluster, ?servers"},
 		"two voters":   {func() { f.Servers.Voters = 2 }, "TwoVoters cluster"},
 
 		"no nodes":  {func() { f.Nodes, f.Volumes = []*corev1.Node{}, nil }, "NoNodes cluster"},
@@ -120,7 +118,6 @@ func TestRules(t *testing.T) {
 		"inodes":          {func() { agent.Disk.LowOnInodes = true }, "NodeDiskLow node n"},
 		"runtime":         {func() { agent.RuntimeError = "refused" }, "RuntimeDown node n"},
 		"dead agent":      {func() { *agent = api.NodeHealth{Name: "n", Error: "refused"} }, "AgentUnreachable node n, ?nodes"},
-		"released agent":  {func() { *agent = api.NodeHealth{Name: "n", Outdated: true} }, "AgentOutdated node n, ?nodes"},
 		"older agent":     {func() { node.Status.NodeInfo.KubeletVersion = "v1.1.9" }, "AgentOutdated node n"},
 		"unasked agent":   {func() { f.Agents = []api.NodeHealth{} }, "?nodes"},
 
@@ -153,9 +150,8 @@ func TestRules(t *testing.T) {
 		"no backup":      {func() { *f.Backup = api.BackupRecord{} }, "NoBackup backup"},
 		"failed backup":  {func() { f.Backup.Failure = "no space" }, "BackupFailed backup"},
 		"running backup": {func() { f.Backup.Next = now.Add(-time.Minute) }, ""},
-		"overdue backup": {func() { f.Backup.Next = now.Add(-day) }, "BackupOverdue backup"},
+		"overdue backup": {func() { f.BackupSchedules = []api.BackupSchedule{{Due: now.Add(-day)}} }, "BackupOverdue backup"},
 		"failed schedule": {func() {
-			f.Backup.Failure = "no space"
 			f.BackupSchedules = []api.BackupSchedule{{Destination: "/a/", Due: now, Failure: "no space"}, {Destination: "/b/", Due: now}}
 		}, "BackupFailed backup of objects to /a/"},
 		"overdue schedule": {func() {
@@ -275,14 +271,14 @@ func TestAlertRules(t *testing.T) {
 	}
 }
 
-func TestMembersThatLackFeatures(t *testing.T) {
+func TestMembersOfOlderProtocol(t *testing.T) {
 	f := newHealthyFacts()
-	f.Servers.Members[0].Features = strings.Join(feature.ListNames(), ",")
+	f.Servers.Members[0].Features = strings.Join(api.DeclareProtocol(), ",")
 	expectFindings(t, f, "MixedVersions cluster, AgentOutdated node n")
 
 	for i := range f.Servers.Members {
-		f.Servers.Members[i].Features = strings.Join(feature.ListNames(), ",")
+		f.Servers.Members[i].Features = strings.Join(api.DeclareProtocol(), ",")
 	}
-	f.Nodes[0].Status.DeclaredFeatures = feature.ListNames()
+	f.Nodes[0].Status.DeclaredFeatures = api.DeclareProtocol()
 	expectFindings(t, f, "")
 }

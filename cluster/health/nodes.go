@@ -11,7 +11,6 @@ import (
 
 	"github.com/writ-dev/writ/cluster/affinity"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/feature"
 )
 
 const upgradeAgent = "restart its agent with the servers' binary"
@@ -45,26 +44,17 @@ func checkNodes(r *Report, f Facts) {
 		r.Nodes = append(r.Nodes, node)
 		checkConditions(r, n)
 		checkAgent(r, node)
-		if node.Agent == nil || !node.Agent.Outdated {
-			checkAgentRelease(r, f.Servers.Members, n)
-		}
+		checkAgentRelease(r, f.Servers.Members, n)
 	}
 }
 
 // checkAgentRelease reports an agent that is older than a server.
 func checkAgentRelease(r *Report, servers []api.MemberStatus, n *corev1.Node) {
-	var missing []string
-	for _, f := range feature.List() {
-		isOnServer := slices.ContainsFunc(servers, func(m api.MemberStatus) bool { return slices.Contains(api.SplitList(m.Features), f.Name) })
-		if isOnServer && f.IsMissingOn(n) {
-			missing = append(missing, f.Name)
-		}
-	}
-
 	running := CleanText(n.Status.NodeInfo.KubeletVersion)
-	if len(missing) > 0 {
-		cause := "its agent is older than the servers, and does not enforce these features: " + strings.Join(missing, ", ")
-		r.report("AgentOutdated", nameNode(n.Name), cause, upgradeAgent)
+	level := api.ReadAgentProtocol(n)
+
+	if slices.ContainsFunc(servers, func(m api.MemberStatus) bool { return m.GetProtocol() > level }) {
+		r.report("AgentOutdated", nameNode(n.Name), fmt.Sprintf("its agent has the older protocol level %d, so the servers' release refuses to apply", level), upgradeAgent)
 	} else if newer := findNewerVersion(servers, running); newer != "" {
 		r.report("AgentOutdated", nameNode(n.Name), fmt.Sprintf("its agent runs %s, and the servers %s", running, newer), upgradeAgent)
 	}
@@ -84,7 +74,7 @@ func isShuttingDown(n *corev1.Node) bool {
 	return slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool { return c.Type == affinity.NodeShuttingDown })
 }
 
-func hasReported(a *api.NodeHealth) bool { return a != nil && a.Error == "" && !a.Outdated }
+func hasReported(a *api.NodeHealth) bool { return a != nil && a.Error == "" }
 
 func checkConditions(r *Report, n *corev1.Node) {
 	about := nameNode(n.Name)
@@ -120,10 +110,6 @@ func checkAgent(r *Report, n Node) {
 	details := "disk, runtime, certificate and clock of " + about.text
 	switch {
 	case a == nil:
-		return
-	case a.Outdated:
-		r.report("AgentOutdated", about, "its agent is older than the servers", upgradeAgent)
-		r.addConsequence(Nodes, details, "its agent runs an older release")
 		return
 	case a.Error != "":
 		if n.Ready {

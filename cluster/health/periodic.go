@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/writ-dev/writ/cluster/schedule"
+	"github.com/writ-dev/writ/internal/schedule"
 )
 
 const scheduleOverdue = "ScheduleOverdue"

@@ -14,15 +14,12 @@ func checkPorts(r *Report, f Facts) {
 	agents := indexAgents(f)
 	for _, n := range f.Nodes {
 		agent, about := agents[n.Name], nameNode(n.Name)
-		if hasReported(agent) && agent.Ports != nil {
+		if hasReported(agent) {
 			checkNodePorts(r, about, agent.Ports)
 			continue
 		}
 
 		r.markUnknown(about, portUnreachable)
-		if hasReported(agent) && f.Workloads != nil && len(f.Workloads.Ingresses) > 0 {
-			r.AddUnchecked(Nodes, "published ports of "+about.text, "its agent or the leader runs an older release; finish the upgrade")
-		}
 	}
 }
 

@@ -113,7 +113,7 @@ func readWorkloads(ctx context.Context, c api.Client, f *Facts) error {
 	if err := readList(ctx, c, api.DependencyKind, &w.Dependencies); err != nil {
 		return err
 	}
-	if err := readList(ctx, c, api.WorkflowKind, &w.Workflows); err != nil && !apierrors.IsNotFound(err) { // an older server has none
+	if err := readList(ctx, c, api.WorkflowKind, &w.Workflows); err != nil {
 		return err
 	}
 	f.Workloads = w

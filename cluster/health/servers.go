@@ -18,21 +18,13 @@ func checkServers(r *Report, f Facts) {
 		r.report(NoQuorum, wholeCluster, cause, remedy)
 	}
 
-	mostFeatures := 0
-	for _, m := range s.Members {
-		mostFeatures = max(mostFeatures, len(api.SplitList(m.Features)))
-	}
-
 	var versions []string
 	for _, m := range s.Members {
 		checkServer(r, m, f.Nodes)
 		if m.Error != "" {
 			continue
 		}
-		version := m.Version
-		if m.Disk == nil || len(api.SplitList(m.Features)) < mostFeatures { // builds without a version number differ in this
-			version += " (an older release)"
-		}
+		version := fmt.Sprintf("%s (protocol level %d)", m.Version, m.GetProtocol())
 		if !slices.Contains(versions, version) {
 			versions = append(versions, version)
 		}
@@ -69,8 +61,7 @@ func checkServer(r *Report, m api.MemberStatus, nodes []*corev1.Node) {
 		r.report("ServerLagging", about, "it is not a voter yet", lagRemedy)
 	}
 	switch d := m.Disk; {
-	case d == nil:
-		r.AddUnchecked(Servers, "disk and clock of "+about.text, "it, or the server that answered, runs an older release; upgrade the servers")
+	case d == nil: // its level is 0, which MixedVersions reports
 	case d.Error != "":
 		r.AddUnchecked(Servers, "disk of "+about.text, d.Error)
 		r.markUnknown(about, "ServerDiskFull", "ServerDiskLow")

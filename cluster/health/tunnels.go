@@ -28,15 +28,12 @@ func checkTunnels(r *Report, f Facts) {
 	agents := indexAgents(f)
 	for _, n := range f.Nodes {
 		agent := agents[n.Name]
-		if hasReported(agent) && agent.Tunnels != nil {
+		if hasReported(agent) {
 			ends = append(ends, newTunnelEnd(n, agent))
 			continue
 		}
 
 		r.markUnknown(nameNode(n.Name), "TunnelDown")
-		if hasReported(agent) {
-			r.AddUnchecked(Nodes, "tunnels of node "+n.Name, "its agent runs an older release; "+upgradeAgent)
-		}
 	}
 
 	for i, a := range ends {

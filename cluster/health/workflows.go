@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/schedule"
+	"github.com/writ-dev/writ/internal/schedule"
 )
 
 func checkWorkflows(r *Report, f Facts) {

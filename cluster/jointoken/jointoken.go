@@ -3,8 +3,6 @@
 // A token is writ1.ID.SECRET.CAHASH. The cluster stores only its SHA-256 hash
 // and its expiry, in the Secret kube-system/join-token-ID, so RBAC on those
 // Secrets decides who may add nodes.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package jointoken
 
 import (

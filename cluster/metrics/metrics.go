@@ -6,8 +6,6 @@
 //	var set metrics.Set
 //	syncs := set.Counter("writ_syncs_total", "Syncs, by result.", "result")
 //	syncs.Add(1, "applied")
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package metrics
 
 import (

@@ -1,6 +1,4 @@
 // Package metricstest gives a test's server a history of metrics.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package metricstest
 
 import (

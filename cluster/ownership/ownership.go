@@ -6,8 +6,6 @@
 //
 // It is pure but for the clock, which is given. Objects are decoded JSON trees
 // with exact numbers, and are not changed.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package ownership
 
 import (

@@ -6,8 +6,6 @@
 // person, a program or a controller makes, and the compiler about the documents of
 // a bundle. Evaluation is bounded in cost and time, and sees nothing but the
 // request, the objects, the parameters and the namespace.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package policy
 
 import (

@@ -2,8 +2,6 @@
 // cluster enforces those of ingress-nginx for passwords, source ranges and HTTPS. Any other
 // restriction is a problem, so that admission, the health checks, the plan and the nodes
 // agree on what is enforced.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package protection
 
 import (

@@ -4,8 +4,6 @@
 // It is pure. The registry charges quotas inside of the transaction that takes
 // or frees something, so that what is used is never more than was allowed, nor
 // out of date; the compiler asks the same questions about documents.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package quota
 
 import (
@@ -17,8 +15,8 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/cluster/volume"
+	"github.com/writ-dev/writ/internal/podstate"
 )
 
 const (

@@ -9,8 +9,6 @@
 //
 //	i := rbac.Compile(state)
 //	d := i.Decide(rbac.User{Name: "jane"}, rbac.Request{Verb: "get", Resource: "pods", Namespace: "shop"})
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package rbac
 
 import (

@@ -1,7 +1,5 @@
 // Package reference has the table of fields in which one object names another. Checks
 // and the planner both read it. It never decides whether a target exists.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package reference
 
 import (

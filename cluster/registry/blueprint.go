@@ -150,12 +150,8 @@ func (t *tx) validateDefaultInstance(s access.State, class string) []api.Problem
 	for _, k := range []api.Kind{api.ServiceClassKind, api.BlueprintKind} {
 		classes = slices.AppendSeq(classes, s.List(k.Group, k.Kind, ""))
 	}
-	d := &api.Dependency{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: class}}
-	d.Spec.Target.Class = class
-	if c := access.Find[api.ServiceClass](s, api.ServiceClassKind.Key("", class)); c != nil && len(c.Spec.Tenancy) > 0 {
-		d.Spec.Target.Instance = c.Spec.Tenancy[0]
-	}
-	provisions, problems := access.ExpandClosure(access.NewObjects(classes), d, nil)
+	d := &access.Declaration{Namespace: metav1.NamespaceDefault, Name: class, Tenancy: api.InstanceNamed, Spec: api.ServiceInstanceSpec{Class: class}}
+	provisions, problems := access.ExpandDeclaration(access.NewObjects(classes), d, nil)
 	for _, p := range provisions {
 		for _, o := range p.Objects {
 			k, _ := api.Lookup(o.Group(), o.Kind())

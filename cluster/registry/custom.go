@@ -13,7 +13,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/custom"
+	"github.com/writ-dev/writ/cluster/internal/custom"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/ownership"
 	"github.com/writ-dev/writ/cluster/store"

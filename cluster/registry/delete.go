@@ -13,7 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/custom"
+	"github.com/writ-dev/writ/cluster/internal/custom"
 	"github.com/writ-dev/writ/cluster/object"
 )
 

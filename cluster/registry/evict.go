@@ -13,7 +13,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/disruption"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/podstate"
+	"github.com/writ-dev/writ/internal/podstate"
 )
 
 // Evict deletes a pod, as its grace allows, unless its disruption budget is spent.

@@ -217,6 +217,9 @@ func (t *tx) admit(k api.Kind, tree map[string]any, old object.Object) (object.O
 		}
 	}
 	found := admission.ValidateForWrit(k, o, tree, old)
+	if api.MonitorKind.Is(o) && t.r.o.ValidateMonitor != nil {
+		found.Problems = append(found.Problems, t.r.o.ValidateMonitor(o, old)...)
+	}
 	if ps := t.dropInherited(found.Problems, o, old); len(ps) > 0 {
 		return o, invalid(k, keyName(o), ps)
 	}

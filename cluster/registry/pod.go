@@ -9,7 +9,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/podstate"
+	"github.com/writ-dev/writ/internal/podstate"
 )
 
 // allocatePod gives a new pod its QoS class and token volume, and a pod that has

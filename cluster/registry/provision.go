@@ -235,17 +235,17 @@ func (t *tx) provisionClosure(d *access.Declaration) error {
 
 // buildChain lists the workloads that led to an instance. A named instance starts a chain itself.
 func (t *tx) buildChain(d *access.Declaration) []string {
-	if d.Shorthand == nil {
-		return []string{d.Namespace + "/" + api.ServiceInstanceKind.Kind + "/" + d.Name}
+	if consumers := access.ListConsumers(view{t}, d.Key()); d.Tenancy != api.InstanceNamed && len(consumers) > 0 {
+		return access.BuildChain(view{t}, consumers[0])
 	}
-	return access.BuildChain(view{t}, access.Find[api.Dependency](view{t}, d.Source()))
+	return []string{d.Namespace + "/" + api.ServiceInstanceKind.Kind + "/" + d.Name}
 }
 
 func (t *tx) provisionInstance(p access.Provision) (made []outcome, err error) {
 	d := p.Declaration
 	source, _ := t.get(d.Source())
 	key := api.OfferKind.Key(d.Namespace, d.Name)
-	instance := api.Instance{Tenancy: d.Tenancy(), DependencyUID: source.Meta().UID, Chain: t.buildChain(d), DeleteData: d.DeletesData()}
+	instance := api.Instance{Tenancy: d.Tenancy, DependencyUID: source.Meta().UID, Chain: t.buildChain(d), DeleteData: d.DeletesData()}
 
 	var status api.OfferStatus
 	var earlier []api.ProvisionedObject

@@ -16,8 +16,6 @@
 // on with rights that the writer lacks, taking another namespace's host, writing
 // kinds that only the cluster writes, and forging the ownership by which pods get
 // their identity.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package registry
 
 import (
@@ -30,8 +28,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/custom"
-	"github.com/writ-dev/writ/cluster/feature"
+	"github.com/writ-dev/writ/cluster/internal/custom"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/policy"
 	"github.com/writ-dev/writ/cluster/rbac"
@@ -89,9 +86,10 @@ type Options struct {
 	// BalancerSeed, if set, makes the cluster IP of a LoadBalancer Service depend only on the seed
 	// and the Service's name. A node on loopback derives the Service's address from that IP.
 	BalancerSeed string
-	// ListServers, if set, returns the features of the cluster's servers. It is called for
-	// a write that begins to use a feature, and may ask the other servers.
-	ListServers func() []feature.Server
+	// ListServers returns the protocol level of each server, by its address. It may be nil.
+	ListServers func() map[string]int
+	// ValidateMonitor is alerting.ValidateMonitor, which links PromQL. Without it, any alert is accepted.
+	ValidateMonitor func(o, old object.Object) []api.Problem
 	// Logger may be nil.
 	Logger *slog.Logger
 }

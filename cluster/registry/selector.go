@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/custom"
+	"github.com/writ-dev/writ/cluster/internal/custom"
 	"github.com/writ-dev/writ/cluster/object"
 )
 

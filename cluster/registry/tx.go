@@ -13,7 +13,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/custom"
+	"github.com/writ-dev/writ/cluster/internal/custom"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/store"
 )
@@ -56,8 +56,6 @@ type tx struct {
 	overwrites []overwrite
 	// lastOrphaning is for continueWorkload.
 	lastOrphaning *orphaning
-	// features is read when checkFeatures first needs it.
-	features *api.FeatureSupport
 }
 
 type groupKind struct{ group, kind string }
@@ -268,7 +266,7 @@ func (t *tx) run(ops []op) ([]outcome, []error) {
 			errs[i] = t.escalation(o)
 		}
 		if errs[i] == nil {
-			errs[i] = t.checkFeatures(o)
+			errs[i] = t.checkProtocol(o)
 		}
 		refused = refused || errs[i] != nil
 	}

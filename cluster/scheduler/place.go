@@ -50,12 +50,6 @@ type Decision struct {
 	bindings []binding.Binding
 }
 
-// Place decides for each waiting pod, in their order, which must be by priority. It
-// changes nothing it is given.
-func Place(s Snapshot, waiting []Pod) []Decision {
-	return placeAll(buildRooms(s), s, waiting)
-}
-
 // CheckFit fails unless all pods fit on the named node together, without preemption.
 func CheckFit(s Snapshot, node string, pods []Pod) error {
 	rooms := buildRooms(s)

@@ -11,7 +11,7 @@ import (
 	resourcehelpers "k8s.io/component-helpers/resource"
 
 	"github.com/writ-dev/writ/cluster/affinity"
-	"github.com/writ-dev/writ/cluster/podstate"
+	"github.com/writ-dev/writ/internal/podstate"
 )
 
 const (

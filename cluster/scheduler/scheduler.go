@@ -18,8 +18,6 @@
 //
 // A binding depends on the pod being as it was seen. Pods with another
 // spec.schedulerName are left to that scheduler, and count once they are bound.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package scheduler
 
 import (
@@ -40,8 +38,8 @@ import (
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/internal/binding"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/cluster/volume"
+	"github.com/writ-dev/writ/internal/podstate"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"os"
 	"time"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/internal/backup"
-	"github.com/writ-dev/writ/cluster/seal"
+	"github.com/writ-dev/writ/internal/atomicfile"
+	"github.com/writ-dev/writ/internal/seal"
 )
 
 // BackupFile identifies a backup on disk. Path is the backup file. KeyFile is the file

@@ -5,7 +5,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/internal/backup"
 	"github.com/writ-dev/writ/cluster/internal/imagestore"
-	"github.com/writ-dev/writ/cluster/section"
+	"github.com/writ-dev/writ/internal/section"
 )
 
 // BackupImage is an uploaded image in a backup.

@@ -5,7 +5,7 @@ import (
 	"os"
 
 	"github.com/writ-dev/writ/cluster/internal/backup"
-	"github.com/writ-dev/writ/cluster/seal"
+	"github.com/writ-dev/writ/internal/seal"
 )
 
 // BackupSource is like [BackupFile], for reading a backup from any storage.

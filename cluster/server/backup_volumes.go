@@ -14,9 +14,9 @@ import (
 	"github.com/writ-dev/writ/cluster/internal/backup"
 	"github.com/writ-dev/writ/cluster/internal/transfer"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/seal"
-	"github.com/writ-dev/writ/cluster/section"
 	"github.com/writ-dev/writ/cluster/volume"
+	"github.com/writ-dev/writ/internal/seal"
+	"github.com/writ-dev/writ/internal/section"
 )
 
 // BackupContents describes what a backup holds.

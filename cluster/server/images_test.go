@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -22,8 +20,8 @@ import (
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/internal/imagestore"
 	"github.com/writ-dev/writ/cluster/server"
+	"github.com/writ-dev/writ/internal/testenv"
 	nodeimage "github.com/writ-dev/writ/nodeagent/image"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // newArchive returns the digest and the upload archive of an image that is larger
@@ -166,23 +164,5 @@ func TestUploadedImagesOutliveTheLeader(t *testing.T) {
 	}
 	if status, err := uploadImage(t, follower, "kube-system", digest, archive); err != nil || len(status.Warnings) != 1 {
 		t.Fatalf("upload with a server down: got %v, %v, want one warning", status, err)
-	}
-}
-
-// The answers are those of release 3e4a7dc, to an administrator and to a tenant.
-func TestImageStatusOfAnOlderServer(t *testing.T) {
-	for code, reason := range map[int]string{http.StatusNotFound: "NotFound", http.StatusForbidden: "Forbidden"} {
-		old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.WriteHeader(code)
-			fmt.Fprintf(w, `{"kind":"Status","status":"Failure","reason":%q,"details":{},"code":%d}`, reason, code)
-		}))
-		defer old.Close()
-		c, err := client.New(client.Config{Server: old.URL})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := c.ImageStatus(t.Context(), "shop", "sha256:0"); !errors.Is(err, errors.ErrUnsupported) {
-			t.Errorf("%s: got %v, want ErrUnsupported", reason, err)
-		}
 	}
 }

@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/consensus"
-	"github.com/writ-dev/writ/cluster/seal"
-	"github.com/writ-dev/writ/lang/shellword"
+	"github.com/writ-dev/writ/internal/atomicfile"
+	"github.com/writ-dev/writ/internal/seal"
+	"github.com/writ-dev/writ/internal/shellword"
 )
 
 // keysEvery is how often the key file is looked at.

@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/writ-dev/writ/cluster/controllers"
+
 	"golang.org/x/sync/errgroup"
 
 	"github.com/writ-dev/writ/cluster/access"
-	"github.com/writ-dev/writ/cluster/agents"
 	"github.com/writ-dev/writ/cluster/controller"
-	"github.com/writ-dev/writ/cluster/controllers/namespace"
+	"github.com/writ-dev/writ/cluster/internal/agents"
 	"github.com/writ-dev/writ/cluster/internal/hold"
 	"github.com/writ-dev/writ/cluster/internal/issuance"
 	"github.com/writ-dev/writ/cluster/internal/transfer"
@@ -58,11 +59,7 @@ func (s *Server) runControllers(ctx context.Context, p *parts) error {
 	nodes := agents.New(system, p.creds.NodeTLS())
 	defer nodes.Close()
 	env := controller.Env{Client: system, Logger: s.o.Logger}
-	loops, err := controllers(env, nodes.Pods, access.Options{Observe: s.o.Observe}, s.o.NodeGracePeriod)
-	if err != nil {
-		return err
-	}
-	publisher, err := namespace.NewRootCAPublisher(env, p.creds.Authority().PEM())
+	loops, err := newControllers(controllers.Options{Env: env, Usage: nodes.Pods, Access: access.Options{Observe: s.o.Observe}, NodeGracePeriod: s.o.NodeGracePeriod, RootCA: p.creds.Authority().PEM()})
 	if err != nil {
 		return err
 	}
@@ -82,7 +79,7 @@ func (s *Server) runControllers(ctx context.Context, p *parts) error {
 	if err != nil {
 		return err
 	}
-	loops = append(loops, publisher, mover, issuer, releaser, restorer)
+	loops = append(loops, mover, issuer, releaser, restorer)
 	for _, companion := range s.o.Loops {
 		c, err := companion(controller.Env{Client: p.registry.As(Companion), Logger: s.o.Logger})
 		if err != nil {
@@ -106,4 +103,15 @@ func (s *Server) runControllers(ctx context.Context, p *parts) error {
 		return s.repeatTask(ctx, certificatesEvery, "remove expired join tokens", func() error { return jointoken.Prune(ctx, system, time.Now()) })
 	})
 	return g.Wait()
+}
+
+// newControllers returns every loop of a control plane.
+func newControllers(o controllers.Options) ([]*controller.Controller, error) {
+	loops, err := controllers.New(o)
+	if err != nil {
+		return nil, err
+	}
+
+	own, err := newAPIServiceController(o.Env)
+	return append(loops, own), err
 }

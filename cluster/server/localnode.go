@@ -12,9 +12,8 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/controller"
-	"github.com/writ-dev/writ/cluster/feature"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 // ReasonNoNode is the status reason of the local node's pods while the server runs without
@@ -93,11 +92,11 @@ func resetStatuses(ctx context.Context, c api.Client, node string) error {
 	return nil
 }
 
-// resetNode also declares the features of the agent, which is part of this binary, so that
-// an earlier release's report refuses no write before the agent has registered.
+// resetNode also declares the level of the agent, which is part of this binary, so that
+// an earlier release's report refuses no apply before the agent has registered.
 func resetNode(status map[string]any) {
 	resetReadyConditions(status)
-	status["declaredFeatures"] = feature.ListNames()
+	status["declaredFeatures"] = api.DeclareProtocol()
 }
 
 func resetReadyConditions(status map[string]any) {

@@ -20,7 +20,7 @@ import (
 	"github.com/writ-dev/writ/cluster/jointoken"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/server"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // patientElection keeps a busy test machine from starting elections.

@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/writ-dev/writ/cluster/agents"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/health"
+	"github.com/writ-dev/writ/cluster/internal/agents"
 	"github.com/writ-dev/writ/cluster/internal/membership"
 	"github.com/writ-dev/writ/cluster/internal/monitoring"
 	"github.com/writ-dev/writ/cluster/internal/series"

@@ -47,17 +47,7 @@ func prepareBackup(found *backup.Backup, r RestoreOptions) (hold.Result, error) 
 func recordBackup(ctx context.Context, c api.Client, created time.Time, hasAllVolumes bool) error {
 	return backuprecord.Update(ctx, c, func(records *backuprecord.Records) error {
 		records.Summary.RecordSuccess(created, hasAllVolumes)
-		records.ClearFailure()
-		return nil
-	})
-}
-
-// UpdateBackupRecord changes a cluster's record of its backups, and creates it if it is absent.
-//
-// Deprecated: Use [backuprecord.Update], which also has the records of the schedules.
-func UpdateBackupRecord(ctx context.Context, c api.Client, change func(*api.BackupRecord)) error {
-	return backuprecord.Update(ctx, c, func(records *backuprecord.Records) error {
-		change(&records.Summary)
+		records.Summary.Failure = ""
 		return nil
 	})
 }

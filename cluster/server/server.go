@@ -43,17 +43,17 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/writ-dev/writ/cluster/alerting"
+
 	"golang.org/x/sync/errgroup"
 
-	"github.com/writ-dev/writ/cluster/agents"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/apiserver"
-	"github.com/writ-dev/writ/cluster/atomicfile"
-	"github.com/writ-dev/writ/cluster/audit"
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/controller"
-	"github.com/writ-dev/writ/cluster/feature"
+	"github.com/writ-dev/writ/cluster/internal/agents"
+	"github.com/writ-dev/writ/cluster/internal/audit"
 	"github.com/writ-dev/writ/cluster/internal/imagestore"
 	"github.com/writ-dev/writ/cluster/internal/issuance"
 	"github.com/writ-dev/writ/cluster/internal/membership"
@@ -61,8 +61,9 @@ import (
 	"github.com/writ-dev/writ/cluster/metrics"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/registry"
-	"github.com/writ-dev/writ/cluster/seal"
 	"github.com/writ-dev/writ/cluster/store"
+	"github.com/writ-dev/writ/internal/atomicfile"
+	"github.com/writ-dev/writ/internal/seal"
 )
 
 const (
@@ -306,7 +307,8 @@ func (s *Server) openParts(ctx context.Context, r reach) (*parts, error) {
 	atomicfile.RemoveLeftovers(s.pkiDir())
 	p.registry, err = registry.New(registry.Options{
 		Store: p.state, Proposer: p.node, ProposeNodePort: s.o.ProposeNodePort, BalancerSeed: s.o.BalancerSeed, Logger: s.o.Logger,
-		ListServers: func() []feature.Server { return p.member.ListServers(context.Background()) }, // each request has a timeout
+		ValidateMonitor: alerting.ValidateMonitor,
+		ListServers:     func() map[string]int { return p.member.ListServers(context.Background()) }, // each request has a timeout
 	})
 	if err == nil {
 		err = s.openCredentials(p)
@@ -392,7 +394,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, p *parts) error {
 	})
 	g.Go(func() error { return member.Run(ctx) })
 	g.Go(func() error { return member.SyncImages(ctx) })
-	g.Go(func() error { return member.TrackFeatures(ctx) })
+	g.Go(func() error { return member.TrackProtocols(ctx) })
 	g.Go(func() error { return tendCollector(ctx, p.node) })
 	renew := func() error { return s.renewCertificates(p) }
 	g.Go(func() error { return s.repeatTask(ctx, certificatesEvery, "renew certificates", renew) })

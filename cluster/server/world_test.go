@@ -10,13 +10,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/writ-dev/writ/cluster/controllers"
+
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/yaml"
 
-	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/object"
@@ -86,7 +87,7 @@ func (w *world) start(loops ...*controller.Controller) (stop func()) {
 // serve starts all loops of a control plane.
 func (w *world) serve() (stop func()) {
 	w.t.Helper()
-	loops, err := controllers(controller.Env{Client: w.client}, w.usage, access.Options{}, 0)
+	loops, err := newControllers(controllers.Options{Env: controller.Env{Client: w.client}, Usage: w.usage})
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -13,11 +13,6 @@ import (
 // takes. It must stay below the 64 MiB that raft-wal can read back as one entry.
 const MaxTransactionSize = 56 << 20
 
-// MaxCommand is a size that every Proposer takes.
-//
-// Deprecated: the limit is MaxTransactionSize.
-const MaxCommand = 8 << 20
-
 // MaxMutations is the largest number of mutations in one Command.
 const MaxMutations = 20000
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/store"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // model is the store as one would write it in an afternoon: a map, and a copy

@@ -3,8 +3,8 @@ package store_test
 import (
 	"testing"
 
+	"github.com/writ-dev/writ/cluster/internal/proposertest"
 	"github.com/writ-dev/writ/cluster/store"
-	"github.com/writ-dev/writ/cluster/store/proposertest"
 )
 
 func TestLocal(t *testing.T) {

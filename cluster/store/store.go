@@ -27,8 +27,6 @@
 // The store never writes to disk (Save and Restore stream to and from the
 // caller) and never decides what an object may look like: cluster/registry is
 // the one door to it.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package store
 
 import (

@@ -13,8 +13,6 @@
 //
 // Known differences from a Kubernetes API server: equality of lists of type set and map is that of lists; the
 // cost of rules is limited when they run and not estimated beforehand.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package structural
 
 import (

@@ -1,8 +1,6 @@
 // Package volume defines what the control plane and node agents agree on about
 // node-local persistent volumes. A volume is a directory, named like its
 // PersistentVolume, in the volume directory of one node.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package volume
 
 import (

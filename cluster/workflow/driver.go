@@ -10,8 +10,6 @@
 //	ticket, err := d.Start(ctx, "shop", "nightly", workflow.StartOptions{})
 //	w, again, err := d.Advance(ctx, "shop", "nightly") // whenever its Jobs or pods change
 //	run, err := ticket.Find(w)
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package workflow
 
 import (

@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/envvar"
+	"github.com/writ-dev/writ/internal/envvar"
 )
 
 // buildJob returns a suspended Job that acts for the CronJob c.

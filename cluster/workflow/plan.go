@@ -14,8 +14,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/podstate"
-	"github.com/writ-dev/writ/cluster/schedule"
+	"github.com/writ-dev/writ/internal/podstate"
+	"github.com/writ-dev/writ/internal/schedule"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/writ-dev/writ/apply/git/gittest"
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
+	"github.com/writ-dev/writ/internal/gittest"
 )
 
 // TestArgoCDPlugin runs the example's command with the variables that Argo CD sets.

@@ -9,7 +9,7 @@ import (
 	"github.com/writ-dev/writ/apply/kube"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/render"
 )
 

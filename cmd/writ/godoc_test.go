@@ -10,10 +10,11 @@ import (
 	"testing"
 )
 
-const buildingBlock = "This package is a building block of Writ."
+// maxExported bounds the packages that other modules can import.
+const maxExported = 80
 
 // TestPackageDocs checks that each package that the architecture page offers to users
-// has a runnable example, and that every other exported one says what it is.
+// has a runnable example, and that every exported one has a comment.
 func TestPackageDocs(t *testing.T) {
 	page, err := os.ReadFile("../../docs/architecture.md")
 	if err != nil {
@@ -22,6 +23,8 @@ func TestPackageDocs(t *testing.T) {
 	_, table, _ := strings.Cut(string(page), "## Go packages for users")
 	table, _, _ = strings.Cut(table, "\n## ")
 	example := regexp.MustCompile(`(?ms)^func Example.*// Output:`)
+	exported := 0
+
 	for pkg := range readImports(t) {
 		if strings.Contains(pkg, "internal") || strings.HasPrefix(pkg, "examples/") {
 			continue
@@ -44,12 +47,20 @@ func TestPackageDocs(t *testing.T) {
 			}
 			name, comment = parsed.Name.Name, comment+parsed.Doc.Text()
 		}
-		switch offered := strings.Contains(table, "`"+pkg+"`"); {
-		case name == "main":
-		case offered && !hasExample:
-			t.Errorf("%s has no runnable example", pkg)
-		case offered == strings.Contains(comment, buildingBlock):
-			t.Errorf("%s: its package comment must say %q unless docs/architecture.md offers it to users", pkg, buildingBlock)
+		if name == "main" {
+			continue
 		}
+
+		exported++
+		if strings.Contains(table, "`"+pkg+"`") && !hasExample {
+			t.Errorf("%s has no runnable example", pkg)
+		}
+		if comment == "" {
+			t.Errorf("%s has no package comment", pkg)
+		}
+	}
+
+	if exported > maxExported {
+		t.Errorf("%d packages are exported, and the limit is %d; move one under internal", exported, maxExported)
 	}
 }

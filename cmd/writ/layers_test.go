@@ -32,31 +32,32 @@ const libraries = "lang stdlib model client storage control-plane server render 
 
 // layers lists the groups from the bottom up. Changing a rule is a design decision, not a build fix.
 var layers = []group{
-	{name: "leaves", folders: "lang/capped lang/pathexpr lang/recent lang/shellword lang/spelling cluster/atomicfile cluster/diskspace cluster/sleep"},
-	{name: "test-environment", folders: "nodeagent/testenv nodeagent/internal/hostcheck apply/git/gittest"},
+	{name: "leaves", folders: "internal/capped internal/pathexpr internal/recent internal/shellword internal/spelling internal/atomicfile internal/diskspace internal/sleep"},
+	{name: "test-environment", folders: "internal/testenv internal/hostcheck internal/gittest"},
 	{name: "examples", folders: "examples", isSeparated: true},
-	{name: "lang", folders: "lang"},
+	{name: "lang", folders: "lang internal/confine"},
 	{name: "stdlib", folders: "stdlib"},
 
-	{name: "model", isPure: true, folders: listFolders("cluster", `
-		access admission affinity alerting api binding builtin custom diff disruption envvar expression feature object
-		ownership podsecurity podstate policy protection quota rbac reference schedule structural volume
-		internal/blueprint internal/index internal/indexset`)},
+	{name: "model", isPure: true, folders: "internal/envvar internal/podsecurity internal/podstate internal/schedule " + listFolders("cluster", `
+		access admission affinity alerting api binding builtin diff disruption expression object
+		ownership policy protection quota rbac reference structural volume
+		internal/custom internal/blueprint internal/index internal/indexset`)},
 	{name: "generators", folders: "cluster/builtin/gen", mayImport: "model"},
-	{name: "client", mayImport: "model", folders: listFolders("cluster", `
-		backuprecord client controller fair health imagearchive jointoken metrics revision scheduler section workflow
-		internal/adoption internal/validity internal/binding internal/watchstream`)},
-	{name: "controllers", folders: "cluster/controllers", mayImport: "model client", isSeparated: true},
-	{name: "storage", folders: "cluster/consensus cluster/seal cluster/store", mayImport: "model"},
+	{name: "client", mayImport: "model", folders: "internal/fair internal/imagearchive internal/section " + listFolders("cluster", `
+		backuprecord client controller health jointoken metrics scheduler workflow
+		internal/revision internal/adoption internal/validity internal/binding internal/watchstream`)},
+	{name: "controllers", folders: "cluster/controllers/internal", mayImport: "model client", isSeparated: true},
+	{name: "controller-list", folders: "cluster/controllers", mayImport: "model client controllers"},
+	{name: "storage", folders: "cluster/consensus internal/seal cluster/store", mayImport: "model"},
 	{name: "control-plane", folders: "cluster", mayImport: "model client storage"},
-	{name: "server", folders: "cluster/server", mayImport: "model client controllers storage control-plane"},
+	{name: "server", folders: "cluster/server", mayImport: "model client controller-list storage control-plane"},
 
-	{name: "render", folders: "render", mayImport: "lang stdlib model"},
+	{name: "render", folders: "render internal/locate internal/watch", mayImport: "lang stdlib model"},
 	{name: "document-rules", mayImport: "lang model render", isPure: true, folders: "cmd/writ/internal/dev/isolate " + listFolders("apply", `
 		converge diagram secret internal/cutoff internal/display internal/facts internal/holding internal/hook
 		internal/lower internal/need internal/promoperator internal/protect internal/risk internal/order internal/serving internal/webhook internal/workload`)},
 	{name: "apply", folders: "apply", mayImport: "lang model client render document-rules"},
-	{name: "nodeagent", folders: "nodeagent", mayImport: "test-environment model client"},
+	{name: "nodeagent", folders: "nodeagent internal/stream", mayImport: "test-environment model client"},
 
 	{name: "base", folders: "cmd/writ/internal/base", mayImport: libraries},
 	{name: "source", folders: "cmd/writ/internal/source", mayImport: libraries + "base"},
@@ -75,7 +76,7 @@ var layers = []group{
 const modulePrefix = "github.com/writ-dev/writ/"
 
 // impureImports lists the packages that a pure group must not import, whatever its other rules allow.
-var impureImports = []string{"os", "os/exec", "syscall", modulePrefix + "cluster/atomicfile", modulePrefix + "cluster/diskspace", modulePrefix + "cluster/sleep"}
+var impureImports = []string{"os", "os/exec", "syscall", modulePrefix + "internal/atomicfile", modulePrefix + "internal/diskspace", modulePrefix + "internal/sleep"}
 
 // only names the packages that may import each heavy dependency.
 var only = map[string]string{
@@ -85,27 +86,28 @@ var only = map[string]string{
 	"github.com/gomodule/redigo":              "examples/shop/api",
 	"github.com/lib/pq":                       "examples/shop/api",
 	"cel.dev/cel-go":                          "cluster/expression",
-	"github.com/google/go-containerregistry":  "cluster/imagearchive nodeagent/image nodeagent/runtime/internal/registrytest cmd/writ/internal/source/fetch",
+	"github.com/google/go-containerregistry":  "internal/imagearchive nodeagent/image nodeagent/runtime/internal/registrytest cmd/writ/internal/source/fetch",
 	"github.com/google/go-dap":                "cmd/writ/internal/editor/debug",
 	"github.com/sourcegraph/jsonrpc2":         "cmd/writ/internal/editor/lsp",
 	"github.com/tliron/glsp":                  "cmd/writ/internal/editor/lsp",
 	"github.com/google/go-jsonnet":            "lang/jsonnet",
-	"github.com/google/nftables":              "nodeagent/network",
+	"github.com/google/nftables":              "nodeagent/internal/network",
 	"github.com/hashicorp/go-immutable-radix": "cluster/store",
 	"github.com/hashicorp/raft":               "cluster/consensus",
 	"github.com/hashicorp/raft-wal":           "cluster/consensus",
-	"github.com/miekg/dns":                    "nodeagent/dns",
+	"github.com/miekg/dns":                    "nodeagent/internal/dns",
 	"github.com/moby/patternmatcher":          "cmd/writ/internal/base/dockerfile render/importer/internal/compose",
 	"github.com/pires/go-proxyproto":          "nodeagent/internal/ingress",
 	"github.com/tg123/go-htpasswd":            "cluster/protection",
 	"golang.org/x/crypto/acme":                "cluster/internal/issuance",
-	"github.com/robfig/cron/v3":               "cluster/schedule",
+	"github.com/robfig/cron/v3":               "internal/schedule",
 	"github.com/spf13/cobra":                  "cmd/writ/internal/cli",
-	"github.com/vishvananda/netlink":          "nodeagent/network",
+	"github.com/vishvananda/netlink":          "nodeagent/internal/network",
+	"sigs.k8s.io/kustomize":                   "lang/tool",
 	"k8s.io/client-go/rest":                   "cluster/client cmd/writ/internal/systemtest/harness",
 	"k8s.io/client-go/tools":                  "cluster/client cmd/writ/internal/systemtest/harness",
 	"k8s.io/pod-security-admission":           "apply/internal/facts apply/internal/need",
-	"k8s.io/streaming":                        "cluster/apiserver cluster/client nodeagent/stream",
+	"k8s.io/streaming":                        "cluster/apiserver cluster/client internal/stream",
 }
 
 func TestLayers(t *testing.T) {
@@ -143,15 +145,38 @@ func TestLayersPointDown(t *testing.T) {
 	}
 }
 
+// TestHeavyLibrariesStayUnlinked keeps large libraries out of the test binaries of packages
+// that do not need them, directly or through others.
+func TestHeavyLibrariesStayUnlinked(t *testing.T) {
+	imports := readImports(t)
+	for pkg, libraries := range map[string]string{
+		"apply":             "cuelang.org/go github.com/google/go-jsonnet sigs.k8s.io/kustomize",
+		"cluster/admission": "github.com/prometheus/prometheus",
+		"cluster/registry":  "github.com/prometheus/prometheus",
+	} {
+		reached := []string{pkg}
+		for i := 0; i < len(reached); i++ {
+			for _, imported := range imports[reached[i]] {
+				if slices.ContainsFunc(strings.Fields(libraries), func(library string) bool { return isWithin(imported, library) }) {
+					t.Errorf("%s links %s through %s", pkg, imported, reached[i])
+				}
+				if own, isOwn := strings.CutPrefix(imported, modulePrefix); isOwn && !slices.Contains(reached, own) {
+					reached = append(reached, own)
+				}
+			}
+		}
+	}
+}
+
 func TestLayersRejectImports(t *testing.T) {
 	for pkg, imported := range map[string]string{
-		"cluster/controllers/job":      modulePrefix + "cluster/controllers/cronjob",
-		"cluster/controllers/gc":       modulePrefix + "cluster/store",
-		"cluster/access":               "os",
-		"apply/internal/lower":         modulePrefix + "cluster/client",
-		"render/check":                 modulePrefix + "apply",
-		"render/lint":                  "cuelang.org/go/cue",
-		"cmd/writ/internal/view/graph": modulePrefix + "cmd/writ/internal/deploy/compare",
+		"cluster/controllers/internal/job": modulePrefix + "cluster/controllers/internal/cronjob",
+		"cluster/controllers/internal/gc":  modulePrefix + "cluster/store",
+		"cluster/access":                   "os",
+		"apply/internal/lower":             modulePrefix + "cluster/client",
+		"render/check":                     modulePrefix + "apply",
+		"render/lint":                      "cuelang.org/go/cue",
+		"cmd/writ/internal/view/graph":     modulePrefix + "cmd/writ/internal/deploy/compare",
 	} {
 		if checkImport(pkg, imported) == nil {
 			t.Errorf("the rules let %s import %s", pkg, imported)

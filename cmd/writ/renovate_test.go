@@ -16,9 +16,9 @@ import (
 	gocmp "github.com/google/go-cmp/cmp"
 	"github.com/rogpeppe/go-internal/txtar"
 
-	"github.com/writ-dev/writ/apply/git/gittest"
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/gittest"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // runRenovate runs one of Renovate's programs in dir. A proxy refuses and reports every request.

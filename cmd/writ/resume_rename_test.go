@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // testRename interrupts a change that renames the release "old" to "app" and takes several stages.

@@ -18,10 +18,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"sigs.k8s.io/yaml"
 
-	"github.com/writ-dev/writ/apply/git/gittest"
 	"github.com/writ-dev/writ/apply/review"
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/gittest"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // reviewRepository is a random mix of layouts.

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // previewProject has a Deployment that becomes ready without nodes. Its argument is an image tag.

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // randomTree is a repository of mixed programs. Each manifest is a ConfigMap of its own.

@@ -59,8 +59,6 @@
 // let clauses whose value is a list or a comprehension, and what a comprehension
 // ranges over; elements of lists that a built-in function made, beyond the
 // function's arguments. The alternatives that lost are told of marked ones only.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package cue
 
 import (

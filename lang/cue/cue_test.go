@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/lang/cue"
-	"github.com/writ-dev/writ/lang/langtest"
+	"github.com/writ-dev/writ/lang/internal/langtest"
 )
 
 func TestCases(t *testing.T) { langtest.Run(t, cue.Evaluator{}, "testdata/*.txtar") }

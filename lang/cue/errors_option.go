@@ -11,9 +11,9 @@ import (
 	"cuelang.org/go/cue/ast"
 	"cuelang.org/go/cue/token"
 
+	"github.com/writ-dev/writ/internal/spelling"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/spelling"
 )
 
 // This file reports a missing, misspelt or mistyped option of the library in place of the

@@ -6,7 +6,7 @@ import (
 
 	"cuelang.org/go/cue"
 
-	"github.com/writ-dev/writ/lang/spelling"
+	"github.com/writ-dev/writ/internal/spelling"
 )
 
 // This file finds the field that a misspelt selector, such as web.address.htp, stands for.

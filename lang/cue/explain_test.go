@@ -9,10 +9,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/cue"
-	"github.com/writ-dev/writ/lang/langtest"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/lang/internal/langtest"
 	"github.com/writ-dev/writ/stdlib"
 )
 

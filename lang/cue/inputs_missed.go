@@ -8,9 +8,9 @@ import (
 
 	"cuelang.org/go/cue/ast"
 
+	"github.com/writ-dev/writ/internal/spelling"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/spelling"
 )
 
 // fieldAttribute is an attribute with its field.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/cue"
-	"github.com/writ-dev/writ/lang/langtest"
+	"github.com/writ-dev/writ/lang/internal/langtest"
 )
 
 func TestReusingCases(t *testing.T) { langtest.Run(t, cue.Reusing(), "testdata/*.txtar") }

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/cue"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 	"github.com/writ-dev/writ/stdlib"
 )
 

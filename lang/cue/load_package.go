@@ -8,8 +8,8 @@ import (
 
 	"cuelang.org/go/cue/ast"
 
+	"github.com/writ-dev/writ/internal/spelling"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/spelling"
 )
 
 // onlyPackage is the name of the package that a directory holds. Files without

@@ -6,7 +6,7 @@ import (
 
 	"cuelang.org/go/cue/ast"
 
-	"github.com/writ-dev/writ/lang/spelling"
+	"github.com/writ-dev/writ/internal/spelling"
 )
 
 // This file recognizes the values of the standard library and their options.

@@ -15,11 +15,11 @@ import (
 	gocmp "github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/cue"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/split"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // countingBackend counts parts. It can evaluate each one alone, so that no other part of

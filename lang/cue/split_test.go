@@ -9,11 +9,11 @@ import (
 
 	gocmp "github.com/google/go-cmp/cmp"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/cue"
-	"github.com/writ-dev/writ/lang/langtest"
+	"github.com/writ-dev/writ/lang/internal/langtest"
 	"github.com/writ-dev/writ/lang/split"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 	"github.com/writ-dev/writ/stdlib"
 )
 

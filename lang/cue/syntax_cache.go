@@ -6,7 +6,7 @@ import (
 
 	"cuelang.org/go/cue/ast"
 
-	"github.com/writ-dev/writ/lang/recent"
+	"github.com/writ-dev/writ/internal/recent"
 )
 
 // syntaxCache keeps the syntax trees of one program for the next, which in an editor

@@ -6,9 +6,9 @@ import (
 
 	"cuelang.org/go/cue"
 
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/shellword"
 )
 
 // unset is a field of the package that was not given its input.

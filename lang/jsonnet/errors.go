@@ -11,10 +11,10 @@ import (
 	"github.com/google/go-jsonnet"
 	"github.com/google/go-jsonnet/ast"
 
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
-	"github.com/writ-dev/writ/lang/shellword"
 )
 
 // maxTrace bounds the notes of one error.

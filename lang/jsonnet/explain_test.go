@@ -6,10 +6,10 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/internal/langtest"
 	"github.com/writ-dev/writ/lang/jsonnet"
-	"github.com/writ-dev/writ/lang/langtest"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 	"github.com/writ-dev/writ/stdlib"
 )
 

@@ -48,8 +48,6 @@
 // at the very value; otherwise only the position is told, and why. Of functions of
 // std that go-jsonnet has in Go, a value comes from the arguments as a whole; what
 // a condition of the library looked at is not told, nor what an assertion did.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package jsonnet
 
 import (

@@ -7,8 +7,8 @@ import (
 	"testing/fstest"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/internal/langtest"
 	"github.com/writ-dev/writ/lang/jsonnet"
-	"github.com/writ-dev/writ/lang/langtest"
 )
 
 func TestCases(t *testing.T) { langtest.Run(t, jsonnet.Evaluator{}, "testdata/*.txtar") }

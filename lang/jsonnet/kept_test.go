@@ -7,8 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/lang/internal/langtest"
 	"github.com/writ-dev/writ/lang/jsonnet"
-	"github.com/writ-dev/writ/lang/langtest"
 )
 
 func TestReusingCases(t *testing.T) { langtest.Run(t, jsonnet.Reusing(), "testdata/*.txtar") }

@@ -12,10 +12,10 @@ import (
 	"github.com/google/go-jsonnet"
 	"github.com/google/go-jsonnet/ast"
 
+	"github.com/writ-dev/writ/internal/spelling"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
-	"github.com/writ-dev/writ/lang/spelling"
 )
 
 // libraryCall is a call of a function of the standard library in the user's files.

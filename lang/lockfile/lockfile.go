@@ -1,7 +1,5 @@
 // Package lockfile reads and encodes writ.lock, which pins by digest what writ fetch
 // downloads. The downloads are kept in the module, so that rendering needs no network.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package lockfile
 
 import (

@@ -3,8 +3,6 @@
 //
 // A [Backend] knows the language; lang/cue has the only one. The value, positions,
 // warnings and errors of an [Evaluator] equal those of a whole evaluation.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package split
 
 import (

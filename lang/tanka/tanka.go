@@ -1,7 +1,5 @@
 // Package tanka completes a Tanka Environment as Tanka does before it shows one to
 // a program or derives a label from it.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package tanka
 
 import (

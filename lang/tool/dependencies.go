@@ -16,10 +16,10 @@ import (
 	"github.com/Masterminds/semver/v3"
 	"sigs.k8s.io/yaml"
 
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/lockfile"
-	"github.com/writ-dev/writ/lang/shellword"
 	source "github.com/writ-dev/writ/lang/yaml"
 )
 

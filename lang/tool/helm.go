@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/shellword"
 	source "github.com/writ-dev/writ/lang/yaml"
 )
 

@@ -21,8 +21,8 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"github.com/writ-dev/writ/internal/confine"
 	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/lang/confine"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/internal/command"
 )

@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/internal/command"
 	"github.com/writ-dev/writ/lang/worker"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // shellEvaluator runs Program.Expression in a child process, as a chart runs helm.

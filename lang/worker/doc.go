@@ -12,6 +12,4 @@
 //
 // A process evaluates many programs, one after another. Nothing is kept from
 // one to the next that a result could depend on.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package worker

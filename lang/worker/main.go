@@ -14,8 +14,8 @@ import (
 	"runtime/metrics"
 	"time"
 
+	"github.com/writ-dev/writ/internal/confine"
 	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/lang/confine"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/internal/command"
 	"github.com/writ-dev/writ/lang/internal/fallback"

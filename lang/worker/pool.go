@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/writ-dev/writ/internal/confine"
 	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/lang/confine"
 	"github.com/writ-dev/writ/lang/diag"
 )
 

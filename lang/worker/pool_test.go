@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/worker"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // TestOrderDoesNotMatter evaluates programs in one process in many orders:

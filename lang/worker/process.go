@@ -15,9 +15,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/writ-dev/writ/internal/capped"
+	"github.com/writ-dev/writ/internal/confine"
 	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/lang/capped"
-	"github.com/writ-dev/writ/lang/confine"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/internal/command"
 )

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/worker"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // pidEvaluator returns the id of its process. The entry "slow" is a costly program, and "heavy"

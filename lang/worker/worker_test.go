@@ -14,13 +14,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/cue"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/jsonnet"
 	"github.com/writ-dev/writ/lang/worker"
 	"github.com/writ-dev/writ/lang/yaml"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 func evaluators() map[string]lang.Evaluator {

@@ -5,7 +5,7 @@ import (
 	"testing/fstest"
 
 	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/lang/langtest"
+	"github.com/writ-dev/writ/lang/internal/langtest"
 	"github.com/writ-dev/writ/lang/yaml"
 )
 

@@ -19,8 +19,6 @@
 // Explanations tell the aliases, anchors and merges that a value came through,
 // and the values that a merge would have brought in if the mapping, or an
 // earlier merge, did not have the key.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package yaml
 
 import (

@@ -12,7 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/langtest"
+	"github.com/writ-dev/writ/lang/internal/langtest"
 	"github.com/writ-dev/writ/lang/yaml"
 )
 

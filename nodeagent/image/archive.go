@@ -12,28 +12,8 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/writ-dev/writ/cluster/imagearchive"
+	"github.com/writ-dev/writ/internal/imagearchive"
 )
-
-// MaxArchiveBytes bounds the blobs of an upload archive together.
-//
-// Deprecated: Use [imagearchive.MaxBytes].
-const MaxArchiveBytes = imagearchive.MaxBytes
-
-// The faults of an upload archive.
-//
-// Deprecated: Use [imagearchive.ErrInvalid] and [imagearchive.ErrTooLarge].
-var (
-	ErrInvalidArchive  = imagearchive.ErrInvalid
-	ErrArchiveTooLarge = imagearchive.ErrTooLarge
-)
-
-// CopyArchive copies and verifies an upload archive.
-//
-// Deprecated: Use [imagearchive.Copy].
-func CopyArchive(w io.Writer, r io.Reader, digest string) error {
-	return imagearchive.Copy(w, r, digest)
-}
 
 // Export writes the upload archive of a stored image.
 func (s *Store) Export(ctx context.Context, ref string, w io.Writer) error {

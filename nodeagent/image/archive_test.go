@@ -19,7 +19,7 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 
-	"github.com/writ-dev/writ/cluster/imagearchive"
+	"github.com/writ-dev/writ/internal/imagearchive"
 )
 
 // exportProgram returns an image, its reference and its upload archive.

@@ -17,8 +17,8 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
-	"github.com/writ-dev/writ/lang/capped"
+	"github.com/writ-dev/writ/internal/atomicfile"
+	"github.com/writ-dev/writ/internal/capped"
 )
 
 // BuildOptions says what to build.

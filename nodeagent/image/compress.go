@@ -16,8 +16,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 	"github.com/klauspost/compress/gzip"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
-	"github.com/writ-dev/writ/cluster/imagearchive"
+	"github.com/writ-dev/writ/internal/atomicfile"
+	"github.com/writ-dev/writ/internal/imagearchive"
 )
 
 // compressionRecord starts the name of a file below builds/ that holds the digest of a

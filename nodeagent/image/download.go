@@ -11,7 +11,7 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/writ-dev/writ/cluster/imagearchive"
+	"github.com/writ-dev/writ/internal/imagearchive"
 )
 
 const parallelDownloads = 3

@@ -16,8 +16,8 @@ import (
 	ctrfs "github.com/containerd/continuity/fs"
 	"golang.org/x/sys/unix"
 
-	"github.com/writ-dev/writ/cluster/imagearchive"
-	"github.com/writ-dev/writ/nodeagent/internal/hostcheck"
+	"github.com/writ-dev/writ/internal/hostcheck"
+	"github.com/writ-dev/writ/internal/imagearchive"
 )
 
 // Whiteout file names of the OCI image spec.

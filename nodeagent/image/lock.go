@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 type lockMode int

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 const (
@@ -80,8 +80,3 @@ func (s *Store) explainDiskFull(err error) error {
 	}
 	return err
 }
-
-// IsDiskFull reports whether a full disk or an exhausted quota caused err.
-//
-// Deprecated: Use [atomicfile.IsDiskFull].
-func IsDiskFull(err error) bool { return atomicfile.IsDiskFull(err) }

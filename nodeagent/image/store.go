@@ -17,8 +17,6 @@
 //	store, err := image.Open(dir)
 //	built, err := store.Build(ctx, image.BuildOptions{Dir: "./web", Ref: "guestbook/web"})
 //	root, err := store.Unpack(ctx, built.Ref)
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package image
 
 import (
@@ -36,7 +34,7 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 // ErrNotFound is returned for a reference that the store does not hold.

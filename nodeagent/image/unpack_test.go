@@ -26,7 +26,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 	"golang.org/x/sys/unix"
 
-	"github.com/writ-dev/writ/nodeagent/internal/hostcheck"
+	"github.com/writ-dev/writ/internal/hostcheck"
 )
 
 // archive makes a tar archive. Headers without a type are files of data.

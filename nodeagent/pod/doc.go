@@ -14,6 +14,4 @@
 // directory of a claim is never removed;
 // a pod that ended never starts again; Run returns only when nothing of
 // the pod is left running.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package pod

@@ -11,7 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/envvar"
+	"github.com/writ-dev/writ/internal/envvar"
 )
 
 // environment is a container's variables, in the order of definition.

@@ -16,7 +16,6 @@ import (
 // ImageSource has the images that are uploaded to the cluster. It answers only for
 // the namespace of the pod, which must be on this node and name the digest.
 type ImageSource interface {
-	// PodImageStatus returns errors.ErrUnsupported if the server stores no images.
 	PodImageStatus(ctx context.Context, pod *corev1.Pod, digest string) (api.ImageStatus, error)
 	OpenPodImage(ctx context.Context, pod *corev1.Pod, digest string) (io.ReadCloser, error)
 }
@@ -39,7 +38,7 @@ func (w *Worker) fetchUpload(ctx context.Context, ref string) (runtime.ImageInfo
 	}
 	if _, allowed := w.uploads.Load(digest); !allowed {
 		switch status, err := w.o.Images.PodImageStatus(ctx, w.pod, digest); {
-		case err != nil && !errors.Is(err, errors.ErrUnsupported):
+		case err != nil:
 			return fail(err)
 		case status.Built:
 			return fail(fmt.Errorf("it was built by Writ, but namespace %s has no upload of it; %s", w.pod.Namespace, uploadRemedy))

@@ -13,8 +13,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/writ-dev/writ/nodeagent/logs"
-	"github.com/writ-dev/writ/nodeagent/probe"
+	"github.com/writ-dev/writ/nodeagent/internal/logs"
+	"github.com/writ-dev/writ/nodeagent/internal/probe"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 

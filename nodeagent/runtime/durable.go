@@ -30,7 +30,7 @@ type MemoryLimiter interface {
 	ReadMemoryLimit() int64
 }
 
-// LogConfig names a log of package nodeagent/logs.
+// LogConfig names a log of package nodeagent/internal/logs.
 type LogConfig struct {
 	// Dir is the store's directory.
 	Dir       string

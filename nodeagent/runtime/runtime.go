@@ -3,10 +3,8 @@
 // its containers join; there is no pause container.
 //
 // The network of a sandbox is an empty namespace with only the means to enter
-// it: addresses, routes and rules are the business of nodeagent/network, and
+// it: addresses, routes and rules are the business of nodeagent/internal/network, and
 // no container is started before they are in place.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package runtime
 
 import (

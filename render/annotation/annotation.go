@@ -1,7 +1,5 @@
 // Package annotation parses the annotations by which a document says how it is
 // applied: hooks, waves, canaries and ignored fields. Checks and plans share it.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package annotation
 
 import (

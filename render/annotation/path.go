@@ -8,7 +8,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/lang/pathexpr"
+	"github.com/writ-dev/writ/internal/pathexpr"
 )
 
 // FieldPathHint is the fix for an error of ParseFieldPath.

@@ -13,8 +13,6 @@
 // Failures are not kept. What is kept is written whole or not at all and carries
 // checksums; what is damaged is as good as not there. Several processes may use
 // one cache at a time; none waits for another.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package cache
 
 import (
@@ -28,7 +26,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 // MaxSize is how many bytes a cache may grow to before what was not used for

@@ -15,11 +15,11 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/cue"
 	"github.com/writ-dev/writ/lang/jsonnet"
 	"github.com/writ-dev/writ/lang/yaml"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 	"github.com/writ-dev/writ/render/cache"
 )
 

@@ -11,7 +11,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 // minSecret is the length of a 128-bit secret in base32.

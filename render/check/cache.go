@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/recent"
 	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/lang/recent"
 	"github.com/writ-dev/writ/render"
 )
 

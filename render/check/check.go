@@ -5,7 +5,7 @@
 // so what it refuses the server refuses, with the source position added.
 //
 // Run is the whole check. A document is right when it is valid Kubernetes: its
-// fields (render/schema, or the CustomResourceDefinition of its kind), and the
+// fields (render/internal/schema, or the CustomResourceDefinition of its kind), and the
 // rules of its kind. With the target Writ, documents of kinds that Writ serves
 // are also held to what Writ's cluster would refuse, and other built-in kinds are errors.
 // Then come the declared dependencies, references between documents, and
@@ -13,8 +13,6 @@
 //
 // Both count: a document that could not be checked is reported as such and
 // never passes for a checked one.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package check
 
 import (
@@ -30,9 +28,9 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/check/policy"
+	"github.com/writ-dev/writ/render/internal/policy"
+	"github.com/writ-dev/writ/render/internal/schema"
 	"github.com/writ-dev/writ/render/internal/workload"
-	"github.com/writ-dev/writ/render/schema"
 )
 
 // Options adjust a check.

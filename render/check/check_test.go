@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -43,7 +45,7 @@ func bundle(t testing.TB, docs ...string) *render.Bundle {
 // tryBundle is nil when there is nothing to check.
 func tryBundle(t testing.TB, docs ...string) *render.Bundle {
 	t.Helper()
-	b, err := render.Render(t.Context(), render.Options{
+	b, err := frontend.Render(t.Context(), render.Options{
 		FS:         fstest.MapFS{"a.json": {Data: []byte(strings.Join(docs, "\n"))}},
 		Entry:      "a.json",
 		Evaluators: map[render.Language]lang.Evaluator{render.YAML: stream{}},

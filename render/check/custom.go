@@ -10,7 +10,7 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/structural"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/schema"
+	"github.com/writ-dev/writ/render/internal/schema"
 )
 
 // Fallback validates an object whose kind is not built in and has no CRD. It returns

@@ -11,7 +11,7 @@ import (
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/render/check/policy"
+	"github.com/writ-dev/writ/render/internal/policy"
 )
 
 // edges are the accesses that documents declare and no NetworkPolicy among them

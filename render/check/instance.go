@@ -18,9 +18,6 @@ func checkInstanceUse(state access.State, g checked) []Finding {
 		return nil
 	}
 
-	if p := access.CheckOverruled(state, d); p != nil {
-		return []Finding{finding(Error, g.object.Key(), g.origin, *p)}
-	}
 	if p := checkReference(state, d, g.origin.Pos.File); p != nil {
 		return []Finding{finding(Error, g.object.Key(), g.origin, *p)}
 	}
@@ -45,8 +42,8 @@ func checkReference(state access.State, d *api.Dependency, file string) *api.Pro
 	case declared.Namespace != d.Namespace:
 		p.Message = fmt.Sprintf("the instance %s/%s serves only its own namespace", declared.Namespace, declared.Name)
 		p.Hint = "move the consumer there"
-	case declared.Shorthand != nil:
-		p.Message = fmt.Sprintf("the instance %s exists only for Dependency %s", declared.Name, declared.Shorthand.Name)
+	case declared.Tenancy == api.InstanceDedicated && declared.Name != d.Name:
+		p.Message = fmt.Sprintf("the instance %s exists only for Dependency %s", declared.Name, declared.Name)
 		p.Hint = fmt.Sprintf("to share it with its data, write use: %q in both dependencies, and add %s", declared.Name, render.FormatInstance(declared, file))
 	case d.Spec.Target.Use == "":
 		p.Message = declared.Name + " is a provisioned instance, which offer cannot select"
@@ -61,7 +58,7 @@ func checkReference(state access.State, d *api.Dependency, file string) *api.Pro
 // other workloads use another instance of that class.
 func checkHookInstance(state access.State, d *api.Dependency) *api.Problem {
 	consumer, exists := state.Get(access.ConsumerKey(d))
-	if !exists || d.Spec.Target.Instance != api.InstanceDedicated {
+	if !exists || !isDedicated(state, d) {
 		return nil
 	}
 
@@ -78,4 +75,9 @@ func checkHookInstance(state access.State, d *api.Dependency) *api.Problem {
 		Message: fmt.Sprintf("the hook %s gets a %s instance of its own, so no other workload sees what it writes", consumer.Name(), d.Spec.Target.Class),
 		Hint:    "declare the application's instance by name, and refer to it with use; the library's option migrate does that for a migration",
 	}
+}
+
+func isDedicated(state access.State, d *api.Dependency) bool {
+	declared := access.FindDeclaration(state, access.InstanceKey(d))
+	return declared != nil && declared.Tenancy == api.InstanceDedicated
 }

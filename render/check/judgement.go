@@ -7,12 +7,14 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/writ-dev/writ/cluster/alerting"
+
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/schema"
+	"github.com/writ-dev/writ/render/internal/schema"
 )
 
 // Judgement is what the cluster would say to one document by itself. It depends
@@ -176,6 +178,9 @@ func admit(k api.Kind, o object.Object) Judgement {
 	j.full = full
 	found := admission.ValidateForWrit(k, full, tree, object.Object{})
 	j.Problems = slices.Concat(admission.Reserved(k, full, object.Object{}), found.Problems)
+	if api.MonitorKind.Is(full) {
+		j.Problems = append(j.Problems, alerting.ValidateMonitor(full, object.Object{})...)
+	}
 	if len(j.Problems) > 0 {
 		admission.RestorePaths(o, j.Problems)
 		return j

@@ -10,7 +10,7 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/render/internal/lifecycle"
-	"github.com/writ-dev/writ/render/schema"
+	"github.com/writ-dev/writ/render/internal/schema"
 )
 
 // CodeUnavailable is the code of an API that is newer than Subject.KubeVersion.

@@ -38,10 +38,10 @@ func helmRelease(name, values string) string {
 }
 
 var (
-	shop     = `{apiVersion: v1, kind: Namespace, metadata: {name: shop}}`
-	plainPod = webPod("", "")
-	database = manifest("v1", "Secret", "database", "stringData: {url: hunter2}")
-	frontend = `{apiVersion: v1, kind: Service, metadata: {name: frontend, namespace: shop, labels: {app: web}}, spec: {selector: {app: web}, ports: [{name: http, port: 80}]}}`
+	shop            = `{apiVersion: v1, kind: Namespace, metadata: {name: shop}}`
+	plainPod        = webPod("", "")
+	database        = manifest("v1", "Secret", "database", "stringData: {url: hunter2}")
+	frontendService = `{apiVersion: v1, kind: Service, metadata: {name: frontend, namespace: shop, labels: {app: web}}, spec: {selector: {app: web}, ports: [{name: http, port: 80}]}}`
 )
 
 // expectFinding requires one finding that contains want, or none if want is empty.
@@ -87,9 +87,9 @@ func TestMissingObjects(t *testing.T) {
 	expectFinding(t, "", strings.Replace(database, "shop", "other, annotations: {replicator.v1.mittwald.de/replicate-to: shop}", 1), secretReader("database", "url"))
 	expectFinding(t, `did you mean "shop"?`, shop, manifest("v1", "Secret", "shpo/database", ""))
 
-	expectFinding(t, "no document defines Service shop/grafana", shop, plainPod, frontend, ingressTo("a", "grafana", ""))
+	expectFinding(t, "no document defines Service shop/grafana", shop, plainPod, frontendService, ingressTo("a", "grafana", ""))
 	expectNote(t, "no document defines Service shop/grafana", plainPod, ingressTo("a", "grafana", ""))
-	expectNote(t, "shop/grafana may create it", shop, plainPod, frontend, ingressTo("a", "grafana", ""), helmRelease("grafana", ""))
+	expectNote(t, "shop/grafana may create it", shop, plainPod, frontendService, ingressTo("a", "grafana", ""), helmRelease("grafana", ""))
 	expectFinding(t, `did you mean "database"?`, database, helmRelease("web", "auth: {existingSecret: databases}"))
 	expectFinding(t, `did you mean "database"?`, database, helmRelease("data", `auth: {existingSecret: "{{ .Release.Name }}-base"}`))
 
@@ -122,8 +122,8 @@ func TestMissingKeysAndPorts(t *testing.T) {
 	expectNote(t, "use one of public", gateway, route("parentRefs: [{name: edge}]"))
 	expectNote(t, "in the namespace shop", gateway, helmRelease("web", "route: {parentRefs: [{name: public, namespace: network}]}"))
 	expectFinding(t, "no listener web", gateway, route("parentRefs: [{name: public, sectionName: web}]"))
-	expectFinding(t, "no port 81", frontend, route("rules: [{backendRefs: [{name: frontend, port: 81}]}]"))
-	expectFinding(t, "", frontend, manifest("route.openshift.io/v1", "Route", "r", "spec: {to: {name: frontend}, port: {targetPort: 8080}}"))
+	expectFinding(t, "no port 81", frontendService, route("rules: [{backendRefs: [{name: frontend, port: 81}]}]"))
+	expectFinding(t, "", frontendService, manifest("route.openshift.io/v1", "Route", "r", "spec: {to: {name: frontend}, port: {targetPort: 8080}}"))
 }
 
 func TestTargetsThatMayExistElsewhere(t *testing.T) {
@@ -179,9 +179,9 @@ func TestReferenceGrants(t *testing.T) {
 	}
 
 	expectFinding(t, "", route)
-	expectFinding(t, "", route, frontend, grant("edge", ""))
+	expectFinding(t, "", route, frontendService, grant("edge", ""))
 	expectFinding(t, "", route, grant("edge", "name: frontend"))
-	expectFinding(t, "no ReferenceGrant", route, shop, plainPod, frontend)
+	expectFinding(t, "no ReferenceGrant", route, shop, plainPod, frontendService)
 	expectFinding(t, "no ReferenceGrant", route, grant("other", ""))
 	expectFinding(t, "no ReferenceGrant", route, grant("edge", "name: backend"))
 }
@@ -212,15 +212,15 @@ func TestSelectors(t *testing.T) {
 	expectFinding(t, "", shop, plainPod, service("app: web, role: primary"))
 	expectFinding(t, "", shop, plainPod, service("app: writ-unknown-app"))
 	expectFinding(t, "selects no pod", shop, plainPod, manifest("policy/v1", "PodDisruptionBudget", "b", "spec: {selector: {matchLabels: {name: web}}}"))
-	expectFinding(t, `is named "metrics"`, frontend,
+	expectFinding(t, `is named "metrics"`, frontendService,
 		manifest("monitoring.coreos.com/v1", "ServiceMonitor", "m", "spec: {selector: {matchLabels: {app: web}}, endpoints: [{port: metrics}]}"))
 }
 
 func TestHostsAndRoutes(t *testing.T) {
-	expectFinding(t, "", frontend, hostReader("http://frontend.shop.svc:80/a"))
-	expectFinding(t, "use the Service frontend", frontend, hostReader("http://me:hunter2@frontnd/a"))
-	expectNote(t, "use the namespace shop", frontend, hostReader("frontend.web.svc.cluster.local"))
-	expectFinding(t, "no port 81", frontend, hostReader("frontend.shop.svc:81"))
+	expectFinding(t, "", frontendService, hostReader("http://frontend.shop.svc:80/a"))
+	expectFinding(t, "use the Service frontend", frontendService, hostReader("http://me:hunter2@frontnd/a"))
+	expectNote(t, "use the namespace shop", frontendService, hostReader("frontend.web.svc.cluster.local"))
+	expectFinding(t, "no port 81", frontendService, hostReader("frontend.shop.svc:81"))
 	expectFinding(t, "cluster's domain", hostReader("db.shop.svc.cluster.locla"))
 
 	expectFinding(t, "already routes a.example/", ingressTo("a", "api", ""), ingressTo("b", "web", ""))
@@ -307,12 +307,12 @@ func TestFindBrokenReferences(t *testing.T) {
 		"deleted target": {[]string{database, reader}, []string{reader}, "no document defines Secret shop/database"},
 		"changed name":   {[]string{database, reader}, []string{database, secretReader("other", "url")}, "Secret shop/other"},
 		"renamed key":    {[]string{database, reader}, []string{edit(database, "url", "dsn"), reader}, `no key "url"`},
-		"changed port":   {[]string{frontend, route}, []string{edit(frontend, "80", "81"), route}, "no port 80"},
-		"changed label":  {[]string{frontend, plainPod}, []string{frontend, edit(plainPod, "app: web", "app: shop")}, "selects no pod"},
-		"deleted host":   {[]string{frontend, hostReader("http://frontend")}, []string{hostReader("http://frontend")}, "Service shop/frontend"},
+		"changed port":   {[]string{frontendService, route}, []string{edit(frontendService, "80", "81"), route}, "no port 80"},
+		"changed label":  {[]string{frontendService, plainPod}, []string{frontendService, edit(plainPod, "app: web", "app: shop")}, "selects no pod"},
+		"deleted host":   {[]string{frontendService, hostReader("http://frontend")}, []string{hostReader("http://frontend")}, "Service shop/frontend"},
 		"never resolved": {[]string{reader}, []string{reader}, ""},
 		"sealed instead": {[]string{database, reader}, []string{manifest("bitnami.com/v1alpha1", "SealedSecret", "database", ""), reader}, ""},
-		"chart instead":  {[]string{frontend, route}, []string{helmRelease("frontend", ""), route}, ""},
+		"chart instead":  {[]string{frontendService, route}, []string{helmRelease("frontend", ""), route}, ""},
 		"inserted item":  {[]string{database, reader}, []string{database, edit(reader, "env: [", "env: [{name: B, valueFrom: {secretKeyRef: {name: other, key: b}}}, ")}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/check/policy"
+	"github.com/writ-dev/writ/render/internal/policy"
 )
 
 // policyResult is the outcome of obey.

@@ -9,7 +9,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/check/policy"
+	"github.com/writ-dev/writ/render/internal/policy"
 )
 
 // podSet is the pods of one document. Path is where its template is; empty for

@@ -9,7 +9,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/check/policy"
+	"github.com/writ-dev/writ/render/internal/policy"
 )
 
 // Violations are what a set of policies finds in a bundle.

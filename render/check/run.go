@@ -14,11 +14,11 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/annotation"
-	"github.com/writ-dev/writ/render/check/policy"
 	"github.com/writ-dev/writ/render/internal/content"
 	"github.com/writ-dev/writ/render/internal/lifecycle"
+	"github.com/writ-dev/writ/render/internal/policy"
 	"github.com/writ-dev/writ/render/internal/resolve"
-	"github.com/writ-dev/writ/render/schema"
+	"github.com/writ-dev/writ/render/internal/schema"
 )
 
 // Target is where documents are to be applied.

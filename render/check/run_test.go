@@ -11,7 +11,7 @@ import (
 	"github.com/writ-dev/writ/lang/cue"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render/check"
-	"github.com/writ-dev/writ/render/check/policy"
+	"github.com/writ-dev/writ/render/internal/policy"
 )
 
 // flow turns documents in YAML, one each, into JSON, one a line.

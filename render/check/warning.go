@@ -10,8 +10,8 @@ import (
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/internal/content"
 	"github.com/writ-dev/writ/render/internal/resolve"
+	"github.com/writ-dev/writ/render/internal/schema"
 	"github.com/writ-dev/writ/render/internal/workload"
-	"github.com/writ-dev/writ/render/schema"
 )
 
 var numberedWarning = regexp.MustCompile(`^(DEP|FOLLOW|SOPS|TOOL|VENDOR)\d{3}$`)

@@ -87,7 +87,7 @@ func TestProbePorts(t *testing.T) {
 		{"set by a flag", "", withContainer("args: ['--health=:8008'], " + probe)},
 		{"part of another number", "port 8008", withContainer("args: ['--health=:18008'], " + probe)},
 		{"set by a file", "", []string{settings, webPod("volumes: [{name: v, configMap: {name: settings}}],", "volumeMounts: [{name: v, mountPath: /v}], "+probe)}},
-		{"target port of a Service", `has a port named "htp"`, []string{plainPod, strings.Replace(frontend, "port: 80", "port: 80, targetPort: htp", 1)}},
+		{"target port of a Service", `has a port named "htp"`, []string{plainPod, strings.Replace(frontendService, "port: 80", "port: 80, targetPort: htp", 1)}},
 	})
 }
 

@@ -1,8 +1,6 @@
 // Package docs makes pages of what sources say of themselves: the definitions
 // and inputs of CUE packages, the functions of Jsonnet libraries, and the
 // comments about them. It evaluates nothing.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package docs
 
 import (

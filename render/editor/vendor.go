@@ -1,8 +1,6 @@
 // Package editor writes the files that editors and the languages' own tools need:
 // a copy of the standard library, CUE types for Kubernetes' kinds, and the JSON
 // Schema of writ.yaml. Writ itself always evaluates its built-in library.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package editor
 
 import (
@@ -17,7 +15,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/internal/atomicfile"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"

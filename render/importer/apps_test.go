@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/importer"
 )
@@ -107,7 +109,7 @@ func TestVariedWorkloadsRoundTrip(t *testing.T) {
 		}
 		var rendered [2][]byte
 		for i, entry := range []string{"in.yaml", "."} {
-			b, err := render.Render(t.Context(), render.Options{FS: os.DirFS([]string{dir, filepath.Join(dir, "out")}[i]), Entry: entry})
+			b, err := frontend.Render(t.Context(), render.Options{FS: os.DirFS([]string{dir, filepath.Join(dir, "out")}[i]), Entry: entry})
 			if err != nil {
 				t.Fatalf("seed %d: %v", seed, err)
 			}

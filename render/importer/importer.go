@@ -1,7 +1,5 @@
 // Package importer converts YAML manifests or Compose files to a CUE project. It writes
 // the project only after rendering it: manifests must give the same documents.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package importer
 
 import (
@@ -18,13 +16,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/internal/atomicfile"
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/yaml"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/importer/internal/compose"
 	"github.com/writ-dev/writ/render/importer/internal/source"
-	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
 )
 

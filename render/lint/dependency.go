@@ -8,6 +8,8 @@ import (
 	"path"
 	"slices"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -60,7 +62,7 @@ func (l *linter) prepareTarget(p *project, t render.Target) render.Options {
 func (l *linter) checkDependencies(ctx context.Context, p *project, targets []render.Target) {
 	documents, failed := map[string][]render.Document{}, map[string]bool{}
 	for _, t := range targets {
-		if b, err := render.Render(ctx, l.prepareTarget(p, t)); err == nil {
+		if b, err := frontend.Render(ctx, l.prepareTarget(p, t)); err == nil {
 			documents[t.Environment] = append(documents[t.Environment], b.Documents...)
 		} else if failed[t.Environment] = true; l.o.Skipped != nil && ctx.Err() == nil {
 			l.o.Skipped(fmt.Sprintf("%s was not checked: %s does not render; 'writ check' says why", mention.Rule, path.Join(p.dir, t.String())))

@@ -10,8 +10,6 @@
 // comments, and for whole files and directories, the project file says
 //
 //	lint: {ignore: [{rule: UnreadFile, files: [docs], reason: examples in the manual}]}
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package lint
 
 import (

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
@@ -167,7 +169,7 @@ type survey struct {
 	*linter
 	*project
 	outlines map[string]lang.Outline // by key
-	outliner render.Outliner
+	outliner frontend.Outliner
 	read     map[string]bool
 	// unloaded is about the first program that cannot be loaded.
 	unloaded *diag.Diagnostic
@@ -266,7 +268,7 @@ func (l *linter) hasOwnProgram(ctx context.Context, p *project) bool {
 	}
 
 	return l.rendered[p.file()] || slices.ContainsFunc(p.targets, func(t render.Target) bool {
-		b, err := render.Render(ctx, l.prepareTarget(p, t))
+		b, err := frontend.Render(ctx, l.prepareTarget(p, t))
 		return err == nil && len(b.Documents) > 0
 	})
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -159,7 +161,7 @@ func (l *loader) recordBuilds(r *Result, targets []render.Target, bundles []*ren
 	r.builds = append(r.builds, r.followed.builds...)
 	r.reads = l.reads
 
-	var outliner render.Outliner
+	var outliner frontend.Outliner
 	for i := range r.builds {
 		b := &r.builds[i]
 		b.IsUnreferenced = !b.IsDeclared && slices.Contains(r.followed.unreferenced, b.Target.Unit)

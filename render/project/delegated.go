@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/yaml"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/internal/unread"
-	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/why"
 )
 

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/project"
 )
@@ -29,7 +31,7 @@ func TestDiscoveryEvaluatesAProgramOnce(t *testing.T) {
 		if o.Entry == "app" {
 			evaluations.Add(1)
 		}
-		return render.Render(ctx, o)
+		return frontend.Render(ctx, o)
 	}
 
 	result, err := project.Load(t.Context(), c)

@@ -6,6 +6,8 @@ import (
 	"path"
 	"slices"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
@@ -205,7 +207,7 @@ func (l *loader) reportPatches(ctx context.Context, s *unread.Scope) {
 	}
 
 	s.IsPartial = func(name string) bool {
-		b, err := render.Render(ctx, render.Options{FS: s.FS, Entry: name})
+		b, err := frontend.Render(ctx, render.Options{FS: s.FS, Entry: name})
 		return err == nil && !slices.ContainsFunc(b.Documents, func(d render.Document) bool { return !l.isIncomplete(ctx, d) })
 	}
 }

@@ -9,12 +9,12 @@ import (
 	"sync"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/lockfile"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/internal/follow"
 	"github.com/writ-dev/writ/render/internal/unread"
-	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/why"
 )
 

@@ -9,11 +9,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/render/frontend"
+
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/internal/follow"
 	"github.com/writ-dev/writ/render/internal/unread"
-	"github.com/writ-dev/writ/render/locate"
 )
 
 // Member is one project of a tree, DIR/....
@@ -246,7 +248,7 @@ func listDeclaredInputs(c Config) (names []string) {
 	}
 	defer l.close()
 
-	var outliner render.Outliner
+	var outliner frontend.Outliner
 	for _, o := range l.listAllPrograms() {
 		outline, err := outliner.Outline(o)
 		if err != nil || outline.Any {

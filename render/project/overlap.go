@@ -190,18 +190,6 @@ func (r *Result) Split(separate []string) map[Part]*render.Bundle { return r.spl
 // units that no entry point builds.
 const Unreferenced = "(no entry point)"
 
-// SplitDeployed is like [Result.Split], but moves the remaining units that no Flux or
-// Argo CD object builds into the part [Unreferenced]. A comparison can then show that
-// an overlay that loses its entry point is deleted from its cluster.
-//
-// Deprecated: Use [Result.ListBuilds], which says how each program is deployed.
-func (r *Result) SplitDeployed(separate []string) map[Part]*render.Bundle {
-	if r == nil {
-		return nil
-	}
-	return r.split(separate, r.followed.unreferenced)
-}
-
 func (r *Result) split(separate, unreferenced []string) map[Part]*render.Bundle {
 	if r == nil {
 		return nil

@@ -9,14 +9,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/cue"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/jsonnet/bundler"
 	"github.com/writ-dev/writ/lang/lockfile"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/check/policy"
-	"github.com/writ-dev/writ/render/locate"
+	"github.com/writ-dev/writ/render/internal/policy"
 )
 
 // LocatePolicy returns the file, relative to Dir, that an entry of File.Policies stands for. An

@@ -9,12 +9,12 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
-	"github.com/writ-dev/writ/render/check/policy"
 	"github.com/writ-dev/writ/render/editor"
-	"github.com/writ-dev/writ/render/locate"
+	"github.com/writ-dev/writ/render/internal/policy"
 )
 
 // Report runs the checks of writ check. Unlike [Project.Load], it continues after

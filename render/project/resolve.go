@@ -9,9 +9,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/render/frontend"
+
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/internal/unread"
 )
@@ -177,7 +179,7 @@ func (r *resolution) isReadBy(t render.Target) bool {
 	}
 
 	p := r.project
-	outline, _ := new(render.Outliner).Outline(t.Options(p.boundary.Sub(p.Root), p.subdir, nil)) // a broken program still has files
+	outline, _ := new(frontend.Outliner).Outline(t.Options(p.boundary.Sub(p.Root), p.subdir, nil)) // a broken program still has files
 	return slices.ContainsFunc(outline.Files, func(file string) bool { return lang.IsWithin(path.Join(p.subdir, r.name), file) })
 }
 

@@ -13,6 +13,9 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/writ-dev/writ/render/frontend"
+
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/cue"
 	"github.com/writ-dev/writ/lang/diag"
@@ -21,7 +24,6 @@ import (
 	"github.com/writ-dev/writ/lang/worker"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/cache"
-	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/units"
 	"github.com/writ-dev/writ/render/why"
 	"github.com/writ-dev/writ/stdlib"
@@ -57,7 +59,7 @@ type Runtime struct {
 // [worker.Argument].
 func ServeWorker(ctx context.Context) error {
 	splitter := &cue.Splitter{}
-	front := render.Reusing()
+	front := frontend.Reusing()
 	front[render.CUE] = splitter.Whole()
 
 	s := worker.Service{Evaluators: map[string]lang.Evaluator{}, Library: stdlib.FS(), Tasks: map[string]worker.Task{units.Task: units.Serve(front)}}
@@ -168,7 +170,7 @@ func (r Runtime) openModule(o worker.Options, packageHomes ...string) (*Module, 
 	if err != nil {
 		return nil, fmt.Errorf("open the module root: %w", err)
 	}
-	m := &Module{FS: root.FS(), Evaluators: render.FrontEnds(), Close: func() { root.Close() }}
+	m := &Module{FS: root.FS(), Evaluators: frontend.NewEvaluators(), Close: func() { root.Close() }}
 	for _, home := range packageHomes {
 		if _, err := bundler.VerifyIn(m.FS, home); err != nil {
 			m.Close()
@@ -212,7 +214,7 @@ func (p *Project) newAsker(module fs.FS, evaluators map[render.Language]lang.Eva
 // openAsker returns an asker that uses the loader's cache, and the workers that have rendered
 // the programs.
 func (l *loader) openAsker() (why.Asker, error) {
-	evaluators := render.FrontEnds()
+	evaluators := frontend.NewEvaluators()
 	if l.Workers {
 		if err := l.openPool(0); err != nil {
 			return why.Asker{}, err
@@ -247,19 +249,19 @@ func (p *Project) Value(ctx context.Context, path string) (lang.Value, error) {
 	o := targets[0].Options(m.FS, p.subdir, m.Evaluators)
 	language, _ := o.DetectLanguage() // the evaluation reports a failure
 	if language == render.CUE {
-		if part, ok := render.EvaluateField(ctx, o, path); ok {
+		if part, ok := frontend.EvaluateField(ctx, o, path); ok {
 			return part, nil
 		}
 	}
 
-	v, err := render.Evaluate(ctx, o)
+	v, err := frontend.Evaluate(ctx, o)
 	if err == nil {
 		part, missing := v.Pick(path)
 		if missing == nil || language != render.CUE || !strings.Contains(path, "#") {
 			return part, missing
 		}
 	}
-	v, err = render.Part(ctx, o, path, err)
+	v, err = frontend.Part(ctx, o, path, err)
 	return v, p.Locate(err)
 }
 
@@ -295,7 +297,7 @@ func (l *loader) proveReproducible(ctx context.Context, targets []render.Target,
 		targets[i].Settings.ReferenceJsonnet = true
 		targets[i].Settings.WholeCUE = true
 	}
-	again, err := render.All(ctx, targets, render.AllOptions{FS: l.root.FS(), Dir: l.subdir, Evaluators: m.Evaluators})
+	again, err := render.All(ctx, targets, render.AllOptions{Render: frontend.Render, FS: l.root.FS(), Dir: l.subdir, Evaluators: m.Evaluators})
 	if failures, ok := errors.AsType[diag.List](err); ok {
 		for i := range failures {
 			failures[i].Notes = append(failures[i].Notes, diag.Note{Text: "in the second evaluation, which uses one CPU, whole CUE packages, and go-jsonnet for Jsonnet"})

@@ -14,8 +14,8 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/internal/gitopskind"
+	"github.com/writ-dev/writ/render/internal/schema"
 	"github.com/writ-dev/writ/render/internal/schemadir"
-	"github.com/writ-dev/writ/render/schema"
 )
 
 // CodeBrokenSchema marks a document whose JSON Schema cannot be read.

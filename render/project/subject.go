@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/lockfile"
@@ -258,7 +260,7 @@ func (r *subjectResolver) listSources(name string) (all []programSources) {
 	for _, entry := range p.listSupportPaths() {
 		programs = append(programs, render.Options{FS: l.root.FS(), Entry: entry, Settings: p.resolveSettings()})
 	}
-	var outliner render.Outliner
+	var outliner frontend.Outliner
 	for _, o := range programs {
 		outline, err := outliner.Outline(o)
 		// A directory without a program, as opposed to one that fails, claims no files.

@@ -11,11 +11,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/jsonnet/bundler"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/locate"
 )
 
 // ListTargets lists the selected programs without evaluating them.

@@ -5,6 +5,8 @@ import (
 	"path"
 	"slices"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
@@ -22,7 +24,7 @@ func (l *loader) findUnlisted(r *Result, report *check.Report) diag.List {
 	for _, b := range r.builds {
 		files := b.listReads()
 		if b.Failed && b.Language == render.Kustomize {
-			outline, _ := new(render.Outliner).Outline(b.Target.Options(l.root.FS(), l.subdir, nil)) // the build reports the error
+			outline, _ := new(frontend.Outliner).Outline(b.Target.Options(l.root.FS(), l.subdir, nil)) // the build reports the error
 			files = outline.Files
 			mayDeployAny = true
 		}

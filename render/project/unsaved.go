@@ -4,8 +4,8 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/render/locate"
 )
 
 // moduleRoot is an open module root whose FS has the unsaved files.

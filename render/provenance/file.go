@@ -10,7 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/internal/atomicfile"
 	"github.com/writ-dev/writ/lang"
 )
 

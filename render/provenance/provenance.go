@@ -37,8 +37,6 @@
 // A document that is not the one that the digest is of has no provenance: it was
 // changed after it was rendered, and saying where its fields come from would be a
 // guess.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package provenance
 
 import (

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/writ-dev/writ/lang/diag"
@@ -49,7 +51,7 @@ func renderProject(t testing.TB, dir string, files map[string]string) source {
 			target.Offers[i.Input()] = "image:1"
 		}
 	}
-	bundles, err := render.All(t.Context(), targets, render.AllOptions{FS: fsys, Dir: "."})
+	bundles, err := render.All(t.Context(), targets, render.AllOptions{Render: frontend.Render, FS: fsys, Dir: "."})
 	if err != nil {
 		t.Fatal(err)
 	}

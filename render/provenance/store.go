@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -116,7 +118,7 @@ func (s *Store) document(ctx context.Context, d *document) (render.Document, err
 	}
 	key := stub.Object.Key()
 	name := render.FileName(key)
-	v, err := render.Evaluate(ctx, render.Options{FS: s.root.FS(), Entry: name})
+	v, err := frontend.Evaluate(ctx, render.Options{FS: s.root.FS(), Entry: name})
 	if err != nil || v.Kind != lang.List || len(v.Items) != 1 {
 		return stub, s.stale(key, name, "the document is missing or invalid")
 	}

@@ -37,12 +37,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/internal/catalog"
-	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
 	"github.com/writ-dev/writ/render/test"
 )

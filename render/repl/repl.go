@@ -2,8 +2,6 @@
 // is a path into the value of the unit, an expression in its language, or a
 // command; Do answers it, Complete completes it. Nothing is printed here, and no
 // value is older than the files that it was made of.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package repl
 
 import (
@@ -15,6 +13,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/writ-dev/writ/render/frontend"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/lang"
@@ -33,7 +33,7 @@ type Source struct {
 	// Offers are given to every program that has such inputs, besides those of
 	// the project.
 	Offers map[string]string
-	// Evaluators run the languages, as for render.Render.
+	// Evaluators run the languages, as for frontend.Render.
 	Evaluators map[render.Language]lang.Evaluator
 }
 
@@ -172,7 +172,7 @@ func (s *Session) look(ctx context.Context, text string) (lang.Value, lang.Shape
 		v, err := s.at(ctx, at)
 		return v, lang.Shape{Type: kindNames[v.Kind]}, err
 	}
-	r, err := render.Look(ctx, s.options(), text)
+	r, err := frontend.Look(ctx, s.options(), text)
 	if err != nil {
 		return lang.Value{}, lang.Shape{}, err
 	}
@@ -202,7 +202,7 @@ func (s *Session) language() render.Language {
 func (s *Session) at(ctx context.Context, at string) (lang.Value, error) {
 	v, err := s.value(ctx)
 	if err != nil {
-		return render.Part(ctx, s.options(), at, err)
+		return frontend.Part(ctx, s.options(), at, err)
 	}
 	return v.Pick(at)
 }
@@ -215,7 +215,7 @@ func (s *Session) value(ctx context.Context) (lang.Value, error) {
 		return s.whole.Value, nil
 	}
 	s.whole = nil
-	r, err := render.Look(ctx, s.options(), "")
+	r, err := frontend.Look(ctx, s.options(), "")
 	if err != nil {
 		return lang.Value{}, err
 	}

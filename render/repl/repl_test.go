@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/writ-dev/writ/lang/diag"
@@ -17,7 +19,7 @@ func open(t *testing.T, fs fstest.MapFS) *repl.Session {
 	t.Helper()
 	s, err := repl.New(repl.Options{Open: func() (*repl.Source, error) {
 		p, err := render.ParseProject(fs["writ.yaml"].Data)
-		return &repl.Source{FS: fs, Dir: ".", Project: p, Evaluators: render.FrontEnds()}, err
+		return &repl.Source{FS: fs, Dir: ".", Project: p, Evaluators: frontend.NewEvaluators()}, err
 	}})
 	if err != nil {
 		t.Fatal(err)

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 	"github.com/writ-dev/writ/render/test"
 )
 

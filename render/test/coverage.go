@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
@@ -197,7 +199,7 @@ func pointsOf(file string) []lang.Point {
 	if err != nil {
 		return nil
 	}
-	points, err := render.Points(file, source)
+	points, err := frontend.Points(file, source)
 	if err != nil {
 		return nil
 	}

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -30,7 +32,7 @@ func FindSetupErrors(err error, fsys fs.FS, dir string, targets []render.Target,
 	}
 	// A program that fails does not say which inputs it has.
 	unknown := maps.Clone(inputs)
-	var outliner render.Outliner
+	var outliner frontend.Outliner
 	for _, t := range targets {
 		o := t.Options(fsys, dir, nil)
 		entry, _ := lang.SplitEntry(o.Entry)

@@ -11,10 +11,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/render/frontend"
+
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
 )
 
@@ -49,7 +51,7 @@ func (r *runner) projectOf(dir string) (*testProject, error) {
 		p := &testProject{Project: loaded, opened: opened, dir: home, file: file}
 		opened.Render = func(ctx context.Context, o render.Options) (*render.Bundle, error) {
 			o.FS, o.Evaluators = p.module.fs, p.module.evaluators
-			return r.renderings.do(p.programKey(o), func() (*render.Bundle, error) { return render.Render(ctx, o) })
+			return r.renderings.do(p.programKey(o), func() (*render.Bundle, error) { return frontend.Render(ctx, o) })
 		}
 		if r.Adjust != nil {
 			if err := r.Adjust(loaded, root, home); err != nil {

@@ -12,10 +12,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/writ-dev/writ/render/frontend"
+
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/stdlib"
 )
 
@@ -92,7 +94,7 @@ func (r *runner) module(dir string, limits render.Limits) (*module, error) {
 			return nil, fmt.Errorf("open the module root: %w", err)
 		}
 		m := &module{key: key, dir: dir, root: root, fs: root.FS(), evaluators: map[render.Language]lang.Evaluator{}, stop: func() {}}
-		inner := render.FrontEnds()
+		inner := frontend.NewEvaluators()
 		if r.Evaluators != nil {
 			if inner, m.stop, err = r.Evaluators(dir, limits); err != nil {
 				root.Close()

@@ -70,8 +70,6 @@
 //	    },
 //	  },
 //	}
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package test
 
 import (

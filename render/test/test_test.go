@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/writ-dev/writ/lang"
@@ -53,7 +55,7 @@ func (c counting) Eval(ctx context.Context, p lang.Program) (*lang.Result, error
 
 func (c *counter) evaluators(string, render.Limits) (map[render.Language]lang.Evaluator, func(), error) {
 	out := map[render.Language]lang.Evaluator{}
-	for l, e := range render.FrontEnds() {
+	for l, e := range frontend.NewEvaluators() {
 		out[l] = counting{e, c}
 	}
 	return out, func() {}, nil

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/internal/watch"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/watch"
 )
 
 // Watch runs the tests, and again after each change to a source file of the module or to

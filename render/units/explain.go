@@ -11,7 +11,7 @@ import (
 	"github.com/writ-dev/writ/render/cache"
 )
 
-// CacheExplanations returns evaluators that keep the answers of [render.Explain] in a session
+// CacheExplanations returns evaluators that keep the answers of [frontend.Explain] in a session
 // for as long as the program's files stay the same. The session may be nil.
 func CacheExplanations(s *cache.Session, evaluators map[render.Language]lang.Evaluator) map[render.Language]lang.Evaluator {
 	if s == nil {

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/writ-dev/writ/lang"
@@ -36,7 +38,7 @@ func TestExplanationsAreCachedUntilTheyCanChange(t *testing.T) {
 		}
 
 		o := render.Options{FS: os.DirFS(dir), Inputs: map[string]string{"env": step.env}}
-		want, err := render.Explain(t.Context(), o, []string{step.path})
+		want, err := frontend.Explain(t.Context(), o, []string{step.path})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -44,10 +46,10 @@ func TestExplanationsAreCachedUntilTheyCanChange(t *testing.T) {
 		evaluations := 0
 		session := store.Session(dir, o.FS, nil)
 		o.Evaluators = units.CacheExplanations(session, map[render.Language]lang.Evaluator{
-			render.CUE: counting{render.FrontEnds()[render.CUE], &evaluations},
+			render.CUE: counting{frontend.NewEvaluators()[render.CUE], &evaluations},
 		})
 
-		got, err := render.Explain(t.Context(), o, []string{step.path})
+		got, err := frontend.Explain(t.Context(), o, []string{step.path})
 		if difference := cmp.Diff(want, got); err != nil || difference != "" || evaluations != step.want {
 			t.Errorf("%s: got %d evaluations, want %d; error: %v\n%s", step.name, evaluations, step.want, err, difference)
 		}

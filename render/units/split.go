@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/split"
@@ -46,7 +48,7 @@ func (r *Renderer) renderParts(ctx context.Context, o render.Options, question s
 
 	e := &partsEvaluator{split: r.Split}
 	o.Evaluators = map[render.Language]lang.Evaluator{render.CUE: e}
-	bundle, problems := render.Render(ctx, o)
+	bundle, problems := frontend.Render(ctx, o)
 	if bundle == nil {
 		return nil, e.summary, problems
 	}

@@ -2,8 +2,6 @@
 // changed is neither evaluated nor judged again. What is kept of a program is also
 // what a worker process sends that has rendered it, so that its documents are
 // made, judged and encoded there.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package units
 
 import (
@@ -14,6 +12,8 @@ import (
 	"io/fs"
 	"slices"
 	"sync"
+
+	"github.com/writ-dev/writ/render/frontend"
 
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -46,7 +46,7 @@ func makeEntry(ctx context.Context, isUnjudged bool, o render.Options) (made []b
 	var refused *render.Bundle
 	o.OnRefusal = func(reads []lang.Read) { refused = &render.Bundle{Reads: reads} }
 
-	bundle, err := render.Render(ctx, o)
+	bundle, err := frontend.Render(ctx, o)
 	if bundle == nil && refused != nil && len(traces) == 0 {
 		made, err = encode(refused, nil, said{Problems: diag.From(err), IsRefused: true})
 		return made, refused.Reads, err
@@ -118,7 +118,7 @@ func New(s *cache.Session, m Maker) *Renderer {
 	return &Renderer{session: s, make: m, known: check.Judgements{}, said: map[string]said{}}
 }
 
-// Render is render.Render of a program of the session's module.
+// Render is frontend.Render of a program of the session's module.
 func (r *Renderer) Render(ctx context.Context, o render.Options) (*render.Bundle, error) {
 	question, err := json.Marshal([]any{"unit", o.Entry, o.Inputs, o.Offers, o.Namespace, o.FallbackNamespace, o.Settings, o.Optional, o.Probe})
 	if err != nil {

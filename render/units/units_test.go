@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/cache"
@@ -55,14 +57,14 @@ func TestRenderThroughTheCache(t *testing.T) {
 	}
 	asked := 0
 	evaluators := map[render.Language]lang.Evaluator{}
-	for l, e := range render.FrontEnds() {
+	for l, e := range frontend.NewEvaluators() {
 		evaluators[l] = counting{e, &asked}
 	}
 	// run renders through the cache and without it, and compares.
 	run := func(o render.Options) int {
 		t.Helper()
 		o.FS = root.FS()
-		want, wantErr := render.Render(t.Context(), o)
+		want, wantErr := frontend.Render(t.Context(), o)
 		session := c.Session(dir, o.FS, nil)
 		defer session.Close()
 		r := units.New(session, units.Make)

@@ -7,8 +7,8 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/render"
 )
 

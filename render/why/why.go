@@ -7,8 +7,6 @@
 // project knows: who gave the inputs, and the lines of the source. A rendering
 // as such costs nothing more: a program is evaluated again only when asked
 // about.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package why
 
 import (
@@ -21,6 +19,8 @@ import (
 	"path"
 	"runtime"
 	"slices"
+
+	"github.com/writ-dev/writ/render/frontend"
 
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
@@ -93,15 +93,6 @@ func (a *Answer) WithoutValues() *Answer {
 	return &out
 }
 
-// Ask explains one field. That there is no such field is a diag.List.
-func (a Asker) Ask(ctx context.Context, q Question) (*Answer, error) {
-	all, err := a.AskAll(ctx, []Question{q})
-	if err != nil {
-		return nil, err
-	}
-	return all[0], nil
-}
-
 // AskAll explains fields, in the same order. Each program is evaluated once for
 // all that is asked about it (more often for very many).
 func (a Asker) AskAll(ctx context.Context, questions []Question) ([]*Answer, error) {
@@ -148,7 +139,7 @@ func (a Asker) explain(ctx context.Context, questions []Question, about []int, a
 	for n, i := range about {
 		fields[n] = render.DocumentField{Document: questions[i].Document.Origin.Path, Path: answers[i].Path}
 	}
-	explained, err := render.ExplainFields(ctx, t.Options(a.FS, a.Dir, a.Evaluators), fields)
+	explained, err := frontend.ExplainFields(ctx, t.Options(a.FS, a.Dir, a.Evaluators), fields)
 	if l, ok := errors.AsType[diag.List](err); ok && a.Lenient {
 		for _, i := range about {
 			answers[i].Gap = l.Error()
@@ -167,7 +158,7 @@ func (a Asker) explain(ctx context.Context, questions []Question, about []int, a
 // Value explains the part v at a path of the value of a program, in which no
 // documents are looked for: Document is empty in the answer.
 func (a Asker) Value(ctx context.Context, t render.Target, at string, v lang.Value) (*Answer, error) {
-	explained, err := render.Explain(ctx, t.Options(a.FS, a.Dir, a.Evaluators), []string{at})
+	explained, err := frontend.Explain(ctx, t.Options(a.FS, a.Dir, a.Evaluators), []string{at})
 	if err != nil {
 		return nil, err
 	}

@@ -42,16 +42,14 @@ type Source struct {
 	List   func(api.Kind, api.ListOptions) ([]object.Object, error)
 	// FindKind returns the kind of an object, and whether the cluster serves it.
 	FindKind func(object.Key) (api.Kind, bool, error)
-	// These are nil unless the client is a RemoteClient.
-	ReadVersion  func() (version.Info, error)
-	ReadFeatures func() (*api.FeatureSupport, error)
+	// ReadVersion is nil unless the client is a RemoteClient.
+	ReadVersion func() (version.Info, error)
 }
 
 // RemoteClient is a client that can ask its server about itself. A client in the server's
 // own process need not be one.
 type RemoteClient interface {
 	Version(context.Context) (version.Info, error)
-	ReadFeatures(context.Context) (*api.FeatureSupport, error)
 }
 
 // Connect returns the Source of a client. It is valid for as long as ctx.
@@ -70,7 +68,6 @@ func Connect(ctx context.Context, c api.Client, findKind func(context.Context, o
 
 	if remote, ok := c.(RemoteClient); ok {
 		source.ReadVersion = func() (version.Info, error) { return remote.Version(ctx) }
-		source.ReadFeatures = func() (*api.FeatureSupport, error) { return remote.ReadFeatures(ctx) }
 	}
 	return source
 }
@@ -86,7 +83,6 @@ type Set struct {
 	objects  map[object.Key]Fact[object.Object]
 	lists    map[listID]listResult
 	version  *Fact[version.Info]
-	features *Fact[*api.FeatureSupport]
 	err      error
 }
 
@@ -134,20 +130,6 @@ func (s *Set) ReadVersion() Fact[version.Info] {
 		s.version = &Fact[version.Info]{Value: info, Unknown: s.explain(err, "read", "the version")}
 	}
 	return *s.version
-}
-
-// ReadFeatures returns what the servers and agents of Writ's cluster have. The value is nil
-// if the client is in the server's process, where only the server's own check applies.
-func (s *Set) ReadFeatures() Fact[*api.FeatureSupport] {
-	if s.source == nil || s.source.ReadFeatures == nil {
-		return Fact[*api.FeatureSupport]{}
-	}
-
-	if s.features == nil {
-		support, err := s.source.ReadFeatures()
-		s.features = &Fact[*api.FeatureSupport]{Value: support, Unknown: s.explain(err, "read", "the cluster's features")}
-	}
-	return *s.features
 }
 
 // Serves reports whether the cluster has a kind, or gets it from the plan.

@@ -35,7 +35,7 @@ func buildGeneratedSecret(t *testing.T, name string, annotations map[string]stri
 	return o
 }
 
-// TestRetirement runs the cases that cluster/controllers/dependency runs for Writ's cluster.
+// TestRetirement runs the cases that cluster/controllers/internal/dependency runs for Writ's cluster.
 func TestRetirement(t *testing.T) {
 	var cases []struct {
 		Name                         string

@@ -9,7 +9,7 @@ import (
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/binding"
-	"github.com/writ-dev/writ/cluster/envvar"
+	"github.com/writ-dev/writ/internal/envvar"
 )
 
 // setVariables puts a Dependency's variables before each container's own, which may refer

@@ -50,7 +50,6 @@ var table = []need{
 	{name: PodSecurity, onlyKubernetes: true, checkObject: checkPodSecurity},
 	{name: "mesh", severity: Required, onlyKubernetes: true, checkRelease: checkMeshes},
 	{name: "mesh-control-plane", onlyKubernetes: true, checkObject: checkControlPlanes},
-	{name: "features", checkObject: checkFeatures},
 	{name: "version", onlyKubernetes: true, checkRelease: checkCharts},
 	{name: "prometheus", onlyKubernetes: true, checkRelease: checkMonitors},
 }

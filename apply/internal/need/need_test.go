@@ -14,7 +14,6 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/facts"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/feature"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
 )
@@ -90,8 +89,7 @@ func parseObjects(t *testing.T, texts []string) (objects []object.Object) {
 	return objects
 }
 
-// buildInput fails the test if a fact is read twice. The cluster serves the kinds of its objects,
-// and its Nodes run an older agent.
+// buildInput fails the test if a fact is read twice. The cluster serves the kinds of its objects.
 func (s situation) buildInput(t *testing.T, need string) Input {
 	cluster := parseObjects(t, s.cluster)
 
@@ -105,7 +103,7 @@ func (s situation) buildInput(t *testing.T, need string) Input {
 	}
 
 	set := facts.New(&facts.Source{
-		IsWrit: s.isWrit || need == "features",
+		IsWrit: s.isWrit,
 		Get: func(k object.Key) (object.Object, error) {
 			found := read(k.String(), func(other object.Key) bool { return other == k })
 			return append(found, object.Object{})[0], s.fail(k.Kind)
@@ -119,22 +117,6 @@ func (s situation) buildInput(t *testing.T, need string) Input {
 			return api.Kind{Group: k.Group, Kind: k.Kind, Resource: strings.ToLower(k.Kind) + "s"}, isServed, nil
 		},
 		ReadVersion: func() (version.Info, error) { return version.Info{GitVersion: s.version}, s.failure },
-		ReadFeatures: func() (*api.FeatureSupport, error) {
-			if s.failure != nil {
-				return nil, s.failure
-			}
-
-			var gap api.FeatureGap
-			for _, node := range read("features", func(k object.Key) bool { return k.Kind == api.Node.Kind }) {
-				gap.Nodes = append(gap.Nodes, node.Name())
-			}
-
-			support := &api.FeatureSupport{Features: map[string]api.FeatureGap{}}
-			for _, name := range feature.ListNames() {
-				support.Features[name] = gap
-			}
-			return support, nil
-		},
 	}, s.stated)
 
 	in := Input{Facts: set, Namespace: "d", Charts: []render.RenderedChart{{Name: "web", KubeVersion: "1.34"}}}
@@ -204,7 +186,6 @@ func TestEveryNeed(t *testing.T) {
 		"mesh-control-plane": {
 			list(pods, fmt.Sprintf(defaultPolicy, "istio")), list(formatNamespace("istio-system", "")), nil, "istio-system, which does not exist",
 		},
-		"features":   {list(formatIngress("main", password)), nil, list(`{apiVersion: v1, kind: Node, metadata: {name: old}}`), "an older agent runs on node old"},
 		"version":    {problem: `rendered for Kubernetes 1.34, but the cluster runs 1.30; set kubeVersion: "1.30"`},
 		"prometheus": {list(monitor), list(fmt.Sprintf(prometheus, "")), list(fmt.Sprintf(prometheus, "matchLabels: {team: a}")), `add {team: "a"}`},
 	}

@@ -47,8 +47,6 @@ type node struct {
 	// Result.Deferred with IsUnbound.
 	isCopied, isUnbound bool
 	isPrepared          bool
-	// stopsDeclaring says that a Dependency is in Result.Deferred with StopsDeclaring.
-	stopsDeclaring bool
 
 	edges []edge
 	stage int

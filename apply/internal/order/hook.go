@@ -180,19 +180,6 @@ func (p *preparer) addInstance(dependency object.Object) {
 	}
 
 	p.add(p.byKey[access.InstanceKey(d)])
-	for _, n := range p.nodes {
-		live, next := decode[api.Dependency](api.DependencyKind, n.Live), decode[api.Dependency](api.DependencyKind, n.Desired)
-		isShared := live != nil && next != nil && FindTarget(n.Live) == FindTarget(dependency) && FindTarget(n.Desired) == FindTarget(dependency)
-		if isShared && FindConsumer(n.Live) == FindConsumer(n.Desired) && !declaresSame(live, next) {
-			p.add(n)
-		}
-
-		// An unbound Dependency must wait for its consumer, whose pods it would restart.
-		if n.stopsDeclaring && !n.isUnbound && FindTarget(n.Live) == FindTarget(dependency) {
-			n.isPrepared = true
-		}
-	}
-
 	class := p.byKey[api.ServiceClassKind.Key("", d.Spec.Target.Class)]
 	if class == nil {
 		return

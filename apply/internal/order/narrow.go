@@ -22,8 +22,6 @@ type Deferral struct {
 	// IsUnbound says that a Dependency loses its variables when its consumer changes, so that
 	// its deletion restarts nothing.
 	IsUnbound bool
-	// StopsDeclaring says that a shorthand becomes a use of its instance, whose settings change.
-	StopsDeclaring bool
 }
 
 // keepNeeds keeps what the callers that end still need, and finds the callers that stay and lose it.
@@ -52,7 +50,6 @@ func (g *graph) keepNeeds() {
 	g.keepRoutes()
 	g.keepPolicies()
 	g.keepClasses()
-	g.handOverDeclarations()
 	g.collectDeferrals()
 }
 
@@ -286,7 +283,7 @@ func (g *graph) collectDeferrals() {
 			continue
 		}
 
-		d := Deferral{Key: n.Key, IsUnbound: n.isUnbound, StopsDeclaring: n.stopsDeclaring}
+		d := Deferral{Key: n.Key, IsUnbound: n.isUnbound}
 		if IsLongRunning(n.Live) {
 			d.NeededBy = g.listLastCallers(g.findOwner(n))
 		}

@@ -15,8 +15,8 @@ const MaxScopes = 32
 
 // ListReferrers lists the objects of all namespaces that refer to some scopes, as defined by
 // [api.FieldRefersTo]. An object appears once for each of its scopes. If ok is false without
-// an error, the caller must list the whole kind: the scopes are too many, the user may not
-// list all namespaces, or the server lacks the selector.
+// an error, the caller must list the whole kind: the scopes are too many, or the user may not
+// list all namespaces.
 func ListReferrers(ctx context.Context, c api.Client, k api.Kind, scopes []string) (_ *api.List, ok bool, _ error) {
 	if len(scopes) > MaxScopes {
 		return nil, false, nil
@@ -25,7 +25,7 @@ func ListReferrers(ctx context.Context, c api.Client, k api.Kind, scopes []strin
 	all := new(api.List)
 	for _, scope := range scopes {
 		list, err := c.List(ctx, k, api.ListOptions{FieldSelector: api.FieldRefersTo + "=" + scope})
-		if apierrors.IsBadRequest(err) || apierrors.IsForbidden(err) || apierrors.IsNotFound(err) {
+		if apierrors.IsForbidden(err) || apierrors.IsNotFound(err) {
 			return nil, false, nil
 		}
 		if err != nil {

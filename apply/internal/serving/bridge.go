@@ -4,12 +4,9 @@ package serving
 
 import (
 	"maps"
-	"reflect"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
-
-	"github.com/writ-dev/writ/cluster/object"
 )
 
 // Bridge changes a selector so that it matches both the old and the new pods of a workload
@@ -42,13 +39,6 @@ func (b Bridge) Apply(doc map[string]any) {
 			b.widenField(peer, "podSelector", "matchLabels")
 		}
 	}
-}
-
-// Changes reports whether Apply has an effect on an object.
-func (b Bridge) Changes(o object.Object) bool {
-	doc := o.Tree()
-	b.Apply(doc)
-	return !reflect.DeepEqual(doc, o.Tree())
 }
 
 func (b Bridge) widenField(tree map[string]any, path ...string) {

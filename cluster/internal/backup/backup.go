@@ -24,9 +24,9 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/auth"
-	"github.com/writ-dev/writ/cluster/seal"
-	"github.com/writ-dev/writ/cluster/section"
 	"github.com/writ-dev/writ/cluster/store"
+	"github.com/writ-dev/writ/internal/seal"
+	"github.com/writ-dev/writ/internal/section"
 )
 
 const (

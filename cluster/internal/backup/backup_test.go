@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/section"
 	"github.com/writ-dev/writ/cluster/store"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/section"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 func writeSample(t testing.TB, withVolumes bool) []byte {

@@ -20,8 +20,8 @@ import (
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/health"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/cluster/workflow"
+	"github.com/writ-dev/writ/internal/podstate"
 )
 
 // heldValue is the annotation of a held Job or pod.

@@ -6,10 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/writ-dev/writ/cluster/controllers"
+
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/controllers/cronjob"
-	"github.com/writ-dev/writ/cluster/controllers/job"
-	workflows "github.com/writ-dev/writ/cluster/controllers/workflow"
 	"github.com/writ-dev/writ/cluster/internal/clustertest"
 	"github.com/writ-dev/writ/cluster/internal/hold"
 	"github.com/writ-dev/writ/cluster/registry"
@@ -57,7 +56,7 @@ func TestSchedulesDoNotCatchUp(t *testing.T) {
 			clustertest.Advance(31 * time.Minute),
 			clustertest.Want("Workflow", "{.status.runs[*].number}", "1"),
 		},
-	}.Run(t, cronjob.New, workflows.New)
+	}.Run(t, controllers.Select("cronjob", "workflow")...)
 }
 
 func TestHeldRunOutlastsItsTimeouts(t *testing.T) {
@@ -76,7 +75,7 @@ func TestHeldRunOutlastsItsTimeouts(t *testing.T) {
 		clustertest.Want("Pod", "{.kind}"+heldPath, "Pod"),
 		clustertest.Advance(20 * time.Second),
 		clustertest.Want("Workflow", "{.status.runs[0].message}", "the run timed out"),
-	}}.Run(t, job.New, workflows.New)
+	}}.Run(t, controllers.Select("job")[0], controllers.Select("workflow")[0])
 }
 
 func TestHeldJobReplacesNoPod(t *testing.T) {
@@ -89,5 +88,5 @@ func TestHeldJobReplacesNoPod(t *testing.T) {
 
 		clustertest.Patch("Job/once", `metadata: {annotations: {`+api.AnnotationHeld+`: null}}`),
 		clustertest.Want("Pod", "{.kind}", "Pod"),
-	}}.Run(t, job.New)
+	}}.Run(t, controllers.Select("job")[0])
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/health"
-	"github.com/writ-dev/writ/cluster/schedule"
+	"github.com/writ-dev/writ/internal/schedule"
 )
 
 // skipSchedules records the times up to now as handled, so that no controller catches up

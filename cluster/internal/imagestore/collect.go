@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 const (

@@ -3,7 +3,7 @@ package imagestore
 import (
 	"math"
 
-	"github.com/writ-dev/writ/cluster/diskspace"
+	"github.com/writ-dev/writ/internal/diskspace"
 )
 
 func readFreeBytes(dir string) int64 {

@@ -24,8 +24,8 @@ import (
 	"sync"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/atomicfile"
-	"github.com/writ-dev/writ/cluster/imagearchive"
+	"github.com/writ-dev/writ/internal/atomicfile"
+	"github.com/writ-dev/writ/internal/imagearchive"
 )
 
 // Dir is the store's directory in a server's data directory.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/internal/backup"
-	"github.com/writ-dev/writ/cluster/section"
 	"github.com/writ-dev/writ/cluster/store"
+	"github.com/writ-dev/writ/internal/section"
 )
 
 // serveBackup streams one revision of the leader's state, and with "volumes" also the

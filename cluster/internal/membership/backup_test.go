@@ -10,8 +10,8 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/internal/imagestore"
-	"github.com/writ-dev/writ/cluster/section"
 	"github.com/writ-dev/writ/cluster/store"
+	"github.com/writ-dev/writ/internal/section"
 )
 
 // flushRecorder remembers what had been written at the last flush.

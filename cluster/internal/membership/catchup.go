@@ -3,7 +3,7 @@ package membership
 import (
 	"context"
 
-	"github.com/writ-dev/writ/cluster/sleep"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // HasLeader reports whether this server knows a leader, which may be itself.

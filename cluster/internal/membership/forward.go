@@ -19,7 +19,7 @@ import (
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/internal/watchstream"
-	"github.com/writ-dev/writ/cluster/sleep"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // A follower tells the leader who is calling. It only verifies the certificate's

@@ -11,7 +11,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/consensus"
-	"github.com/writ-dev/writ/cluster/sleep"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 const noLeader = "this server has no leader: an election is under way, or it cannot reach a majority of the servers; on a server, run 'writ status' with its admin.kubeconfig, which needs no leader"

@@ -16,7 +16,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/internal/imagestore"
-	"github.com/writ-dev/writ/cluster/sleep"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // pathPeerImages lists a server's uploaded images. Below it, GET and PUT transfer one.

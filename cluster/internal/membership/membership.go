@@ -20,9 +20,9 @@ import (
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/internal/imagestore"
-	"github.com/writ-dev/writ/cluster/section"
-	"github.com/writ-dev/writ/cluster/sleep"
 	"github.com/writ-dev/writ/cluster/store"
+	"github.com/writ-dev/writ/internal/section"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // Options configure a Member. All but ElectionTimeout are required.

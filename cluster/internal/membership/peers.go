@@ -17,6 +17,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/internal/validity"
 )
@@ -97,11 +98,23 @@ func (p *Peers) dialAddress(ctx context.Context, to consensus.Peer) (net.Conn, e
 	if err == nil && response.StatusCode != http.StatusSwitchingProtocols {
 		err = readStatus(response)
 	}
+	if err == nil {
+		err = p.checkProtocol(ctx, to)
+	}
 	if err != nil {
 		_ = c.Close()
 		return nil, validity.Explain(err, nil)
 	}
 	return c, nil
+}
+
+// checkProtocol refuses a server that is too far behind.
+func (p *Peers) checkProtocol(ctx context.Context, peer consensus.Peer) error {
+	status, err := fetchJSON[api.MemberStatus](ctx, p.upgrading, http.MethodGet, "https://"+peer.Address+pathPeerStatus+"?id="+url.QueryEscape(peer.ID))
+	if err != nil {
+		return err
+	}
+	return api.CheckMember("the server at "+peer.Address, status.GetProtocol())
 }
 
 // acceptPeer is the other end of DialPeer.

@@ -82,7 +82,7 @@ func (m *Member) putMember(w http.ResponseWriter, r *http.Request) error {
 
 	err = change(r.Context(), peer)
 	if err == nil && r.Method != http.MethodPut {
-		m.recordFeatures(r.Context()) // either server may fail right after the join
+		m.recordDeclarations(r.Context()) // either server may fail right after the join
 	}
 	return writeOutcome(w, err)
 }

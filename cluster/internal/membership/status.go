@@ -12,7 +12,6 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/consensus"
-	"github.com/writ-dev/writ/cluster/feature"
 	"github.com/writ-dev/writ/cluster/metrics"
 )
 
@@ -33,7 +32,7 @@ func (m *Member) servePeer(w http.ResponseWriter, r *http.Request) error {
 func (m *Member) describeSelf(digest bool) api.MemberStatus {
 	view := m.o.Store.View()
 	s := api.MemberStatus{Version: m.o.Version, Revision: view.Revision(), Disk: m.measureDisk(), Time: time.Now()}
-	s.Features = strings.Join(feature.ListNames(), ",")
+	s.Features = strings.Join(api.DeclareProtocol(), ",")
 	s.Term, _ = m.o.Node.Position()
 	s.CertificateExpires, _ = m.o.Credentials.Expiry()
 	s.ExternalCertificateExpires = m.o.Credentials.ExternalExpiry()
@@ -68,7 +67,7 @@ func (m *Member) fetchStatus(ctx context.Context, peer consensus.Peer, digest bo
 	s, err := fetchJSON[api.MemberStatus](ctx, m.o.Peers, http.MethodGet, fmt.Sprintf("https://%s%s?id=%s&digest=%t", peer.Address, pathPeerStatus, peer.ID, digest))
 	if err != nil {
 		s.Error = cmp.Or(context.Cause(ctx), err).Error()
-	} else if !s.Time.IsZero() {
+	} else {
 		s.Clock = api.MeasureClock(start, s.Time, time.Now())
 	}
 	return s

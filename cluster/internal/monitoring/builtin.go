@@ -11,14 +11,13 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	k8slabels "k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/internal/series"
-	"github.com/writ-dev/writ/cluster/podstate"
+	"github.com/writ-dev/writ/internal/podstate"
 )
 
 // readNodes returns the reports of the nodes that answer, and records which do.
@@ -33,9 +32,6 @@ func (r *round) readNodes(ctx context.Context) map[string]api.MetricsReport {
 			report, err := r.o.Nodes.ReadMetrics(ctx, node.Name())
 			mu.Lock()
 			defer mu.Unlock()
-			if apierrors.IsNotFound(err) {
-				report.Error, err = "its agent is too old; upgrade it", nil
-			}
 			cluster.add(alerting.MetricNodeUp, countTrue(err == nil), []string{alerting.LabelNode, node.Name()})
 			r.silentNodes[node.Name()] = err != nil
 			if err == nil {

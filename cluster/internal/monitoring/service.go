@@ -25,10 +25,10 @@ import (
 	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
-	"github.com/writ-dev/writ/cluster/fair"
 	"github.com/writ-dev/writ/cluster/health"
 	"github.com/writ-dev/writ/cluster/internal/series"
 	"github.com/writ-dev/writ/cluster/store"
+	"github.com/writ-dev/writ/internal/fair"
 )
 
 const (

@@ -17,7 +17,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 // ruleStates has the alerts of a tenant by rule. It is immutable once it is in a table.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/podstate"
+	"github.com/writ-dev/writ/internal/podstate"
 )
 
 // measuredByAgents are the built-in metrics that end while an agent does not answer.

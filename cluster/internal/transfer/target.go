@@ -14,9 +14,9 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
-	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/cluster/scheduler"
 	"github.com/writ-dev/writ/cluster/volume"
+	"github.com/writ-dev/writ/internal/podstate"
 )
 
 // fetchTimeout bounds the pulls of one move.
@@ -80,12 +80,7 @@ func (b *batch) fetchImages(ctx context.Context) error {
 	}
 	pods = slices.DeleteFunc(pods, func(p *corev1.Pod) bool { return !b.isMoving(p) })
 
-	err = runWhile(ctx, b.reload, func(ctx context.Context) error { return b.prefetchPods(ctx, pods) })
-	if errors.Is(err, errors.ErrUnsupported) {
-		b.recordEvent(ctx, b.volumes[0], corev1.EventTypeWarning, "ImagesNotFetched", "the agent on node "+b.target+" is too old to fetch images before the pods stop; upgrade it")
-		return nil
-	}
-	return err
+	return runWhile(ctx, b.reload, func(ctx context.Context) error { return b.prefetchPods(ctx, pods) })
 }
 
 func (b *batch) prefetchPods(ctx context.Context, pods []*corev1.Pod) error {

@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/writ-dev/writ/lang/capped"
-	"github.com/writ-dev/writ/lang/confine"
+	"github.com/writ-dev/writ/internal/capped"
+	"github.com/writ-dev/writ/internal/confine"
 )
 
 const (

@@ -2,8 +2,6 @@
 // directory vendor of a module: that all that jsonnetfile.json asks for is there,
 // and that its content is what jsonnetfile.lock.json says. It changes and
 // downloads nothing.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package bundler
 
 import (

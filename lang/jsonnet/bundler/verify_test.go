@@ -11,10 +11,10 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/jsonnet/bundler"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // A package of two files and a directory whose name sorts between them. The sum

@@ -6,8 +6,8 @@ import (
 	"sync"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/nodeagent/dns"
-	"github.com/writ-dev/writ/nodeagent/network"
+	"github.com/writ-dev/writ/nodeagent/internal/dns"
+	"github.com/writ-dev/writ/nodeagent/internal/network"
 )
 
 // transport takes requests to the data plane.

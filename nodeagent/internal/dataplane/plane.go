@@ -20,10 +20,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/writ-dev/writ/nodeagent/dns"
+	"github.com/writ-dev/writ/nodeagent/internal/dns"
 	"github.com/writ-dev/writ/nodeagent/internal/egress"
 	"github.com/writ-dev/writ/nodeagent/internal/ingress"
-	"github.com/writ-dev/writ/nodeagent/network"
+	"github.com/writ-dev/writ/nodeagent/internal/network"
 )
 
 // outboundDialTimeout bounds an attempt to connect to an external host.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/writ-dev/writ/cluster/sleep"
+	"github.com/writ-dev/writ/internal/sleep"
 	"github.com/writ-dev/writ/nodeagent/internal/relay"
 )
 

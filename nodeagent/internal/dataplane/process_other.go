@@ -2,7 +2,7 @@
 
 package dataplane
 
-import "github.com/writ-dev/writ/nodeagent/network"
+import "github.com/writ-dev/writ/nodeagent/internal/network"
 
 // Init does nothing.
 func Init() {}

@@ -9,10 +9,10 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/nodeagent/dns"
+	"github.com/writ-dev/writ/nodeagent/internal/dns"
 	"github.com/writ-dev/writ/nodeagent/internal/egress"
 	"github.com/writ-dev/writ/nodeagent/internal/ingress"
-	"github.com/writ-dev/writ/nodeagent/network"
+	"github.com/writ-dev/writ/nodeagent/internal/network"
 )
 
 // protocolVersion covers the JSON form of the types in this file, which processes of

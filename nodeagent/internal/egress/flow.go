@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/nodeagent/internal/network"
 	"github.com/writ-dev/writ/nodeagent/internal/relay"
-	"github.com/writ-dev/writ/nodeagent/network"
 )
 
 var errDenied = errors.New("connection is not allowed")

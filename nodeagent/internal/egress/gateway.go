@@ -20,9 +20,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/writ-dev/writ/nodeagent/dns"
+	"github.com/writ-dev/writ/nodeagent/internal/dns"
+	"github.com/writ-dev/writ/nodeagent/internal/network"
 	"github.com/writ-dev/writ/nodeagent/internal/relay"
-	"github.com/writ-dev/writ/nodeagent/network"
 )
 
 // Limits on open flows: of one pod, and of the node for each protocol.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/nodeagent/dns"
-	"github.com/writ-dev/writ/nodeagent/network"
+	"github.com/writ-dev/writ/nodeagent/internal/dns"
+	"github.com/writ-dev/writ/nodeagent/internal/network"
 )
 
 var (

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/writ-dev/writ/nodeagent/dns"
+	"github.com/writ-dev/writ/nodeagent/internal/dns"
 )
 
 // Answer is what a pod has learned about a name, for another Gateway to inherit.

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/nodeagent/dns"
-	"github.com/writ-dev/writ/nodeagent/network"
+	"github.com/writ-dev/writ/nodeagent/internal/dns"
+	"github.com/writ-dev/writ/nodeagent/internal/network"
 )
 
 var apiAddress = netip.AddrPortFrom(netip.MustParseAddr(api.APIServiceIP), api.APIServicePort)

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/nodeagent/dns"
+	"github.com/writ-dev/writ/nodeagent/internal/dns"
 )
 
 // everyAddress is what the packet rules send to the relay for any public host. The relay

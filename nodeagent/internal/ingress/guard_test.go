@@ -18,7 +18,7 @@ import (
 	"k8s.io/client-go/util/cert"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // annotate takes KEY=VALUE. A key without a domain is one of ingress-nginx.

@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/writ-dev/writ/cluster/section"
+	"github.com/writ-dev/writ/internal/section"
 )
 
 // Containers control the content of volumes and dumps, so every path that is

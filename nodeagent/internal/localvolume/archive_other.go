@@ -8,7 +8,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/writ-dev/writ/cluster/section"
+	"github.com/writ-dev/writ/internal/section"
 )
 
 const bufferSize = 0

@@ -17,9 +17,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/volume"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 // Host is what a Copier needs of the agent. All fields are required.
@@ -61,7 +61,6 @@ func (c *Copier) Register(mux *http.ServeMux) {
 		"PUT /volumes/{name}/replace": c.serveReplace,
 		"DELETE /volumes/{name}":      c.serveDeleteStale,
 	} {
-		// It never answers 404, by which the server recognizes an older agent.
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			v, err := c.getVolume(r.Context(), r.PathValue("name"))
 			if err == nil {

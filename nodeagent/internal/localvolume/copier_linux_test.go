@@ -21,8 +21,8 @@ import (
 	"golang.org/x/sys/unix"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/writ-dev/writ/cluster/section"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/section"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 func check(t testing.TB, errs ...error) {

@@ -1,6 +1,6 @@
 package localvolume
 
-import "github.com/writ-dev/writ/cluster/diskspace"
+import "github.com/writ-dev/writ/internal/diskspace"
 
 // minFreeBytes is the free space below which a disk counts as full.
 const minFreeBytes = 1 << 20

@@ -15,8 +15,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/writ-dev/writ/cluster/section"
-	"github.com/writ-dev/writ/lang/capped"
+	"github.com/writ-dev/writ/internal/capped"
+	"github.com/writ-dev/writ/internal/section"
 )
 
 // A container declares its dump in variables. Unlike annotations they cannot change,

@@ -17,7 +17,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/section"
+	"github.com/writ-dev/writ/internal/section"
 )
 
 // testNode has a volume with one writer, and receives its backup.

@@ -13,8 +13,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/atomicfile"
-	"github.com/writ-dev/writ/cluster/section"
+	"github.com/writ-dev/writ/internal/atomicfile"
+	"github.com/writ-dev/writ/internal/section"
 )
 
 // pauseDirName is the directory among the records that has the latest pause of each volume.

@@ -9,8 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/volume"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 // The node remembers the claim of each volume, because a restored cluster may not.

@@ -13,8 +13,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/writ-dev/writ/cluster/section"
 	"github.com/writ-dev/writ/cluster/volume"
+	"github.com/writ-dev/writ/internal/section"
 )
 
 // These limits end a transfer when the other side stops.

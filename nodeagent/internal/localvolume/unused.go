@@ -10,7 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/writ-dev/writ/cluster/section"
+	"github.com/writ-dev/writ/internal/section"
 )
 
 var errPodStarted = errors.New("a pod started, which ended a transfer without a pause")

@@ -25,8 +25,8 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/atomicfile"
-	"github.com/writ-dev/writ/nodeagent/logs"
+	"github.com/writ-dev/writ/internal/atomicfile"
+	"github.com/writ-dev/writ/nodeagent/internal/logs"
 )
 
 const (

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/nodeagent/logs"
+	"github.com/writ-dev/writ/nodeagent/internal/logs"
 )
 
 // node is a log store with its archive.

@@ -18,7 +18,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/nodeagent/logs"
+	"github.com/writ-dev/writ/nodeagent/internal/logs"
 )
 
 // maxDecodedBytes is more than a log file holds.

@@ -14,8 +14,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/atomicfile"
-	"github.com/writ-dev/writ/nodeagent/logs"
+	"github.com/writ-dev/writ/internal/atomicfile"
+	"github.com/writ-dev/writ/nodeagent/internal/logs"
 )
 
 // encoders are pooled so that an idle agent does not hold their memory.

@@ -8,8 +8,6 @@
 // Nothing depends on this process or on the daemon staying up: New recovers
 // what an earlier Runtime left, and calls wait for a daemon that restarts.
 // Programs that use the package call Init first in main.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package containerd
 
 import (

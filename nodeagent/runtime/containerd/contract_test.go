@@ -14,12 +14,12 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd/containerdtest"
 	"github.com/writ-dev/writ/nodeagent/runtime/internal/registrytest"
-	"github.com/writ-dev/writ/nodeagent/runtime/runtimetest"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/nodeagent/runtime/internal/runtimetest"
 )
 
 const probeImage = "writ/probe:latest"
@@ -38,7 +38,7 @@ var buildProbe = sync.OnceValues(func() (store *image.Store, err error) {
 		return nil, err
 	}
 	if store, err = image.Open(imageDir); err == nil {
-		_, err = store.Build(context.Background(), image.BuildOptions{Dir: filepath.Join("..", "runtimetest", runtimetest.ProbeDir), Ref: probeImage})
+		_, err = store.Build(context.Background(), image.BuildOptions{Dir: filepath.Join("..", "internal", "runtimetest", runtimetest.ProbeDir), Ref: probeImage})
 	}
 	return store, err
 })

@@ -8,8 +8,8 @@ import (
 
 	"github.com/opencontainers/runtime-spec/specs-go"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/nodeagent/runtime"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 func TestOpenFilesLimit(t *testing.T) {

@@ -13,11 +13,11 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd/containerdtest"
 	"github.com/writ-dev/writ/nodeagent/runtime/internal/cgroup"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 func TestLimits(t *testing.T) {

@@ -16,12 +16,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/writ-dev/writ/nodeagent/logs"
+	"github.com/writ-dev/writ/internal/testenv"
+	"github.com/writ-dev/writ/nodeagent/internal/logs"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd/containerdtest"
 	"github.com/writ-dev/writ/nodeagent/runtime/internal/cgroup"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 func eventually(t *testing.T, f func() error) {

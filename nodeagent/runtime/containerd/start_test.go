@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd/containerdtest"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // wrapRunc makes later daemons run a shell script before each runc command. The

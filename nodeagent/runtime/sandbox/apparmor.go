@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/writ-dev/writ/nodeagent/internal/hostcheck"
+	"github.com/writ-dev/writ/internal/hostcheck"
 )
 
 //go:embed apparmor.profile

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/writ-dev/writ/nodeagent/runtime/runtimetest"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
+	"github.com/writ-dev/writ/nodeagent/runtime/internal/runtimetest"
 )
 
 const (

@@ -12,11 +12,11 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"golang.org/x/sys/unix"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 	"github.com/writ-dev/writ/nodeagent/runtime/internal/registrytest"
-	"github.com/writ-dev/writ/nodeagent/runtime/runtimetest"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/nodeagent/runtime/internal/runtimetest"
 )
 
 func check(t *testing.T, err error) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/nodeagent/runtime/internal/registrytest"
-	"github.com/writ-dev/writ/nodeagent/runtime/runtimetest"
+	"github.com/writ-dev/writ/nodeagent/runtime/internal/runtimetest"
 )
 
 func TestImageVolumes(t *testing.T) {

@@ -20,8 +20,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/nodeagent/runtime"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // playRole is what this program does when a test starts it for a purpose.

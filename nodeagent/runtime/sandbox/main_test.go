@@ -10,9 +10,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/nodeagent/image"
-	"github.com/writ-dev/writ/nodeagent/runtime/runtimetest"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/nodeagent/runtime/internal/runtimetest"
 )
 
 // Variables by which a test tells the test program that it starts again.
@@ -72,7 +72,7 @@ const probe64 = "writ/probe:latest"
 func buildProbe(store *image.Store) error {
 	ctx, cancel := contextFor(probeBuildTime)
 	defer cancel()
-	result, err := store.Build(ctx, image.BuildOptions{Dir: filepath.Join("..", "runtimetest", runtimetest.ProbeDir), Ref: probe64})
+	result, err := store.Build(ctx, image.BuildOptions{Dir: filepath.Join("..", "internal", "runtimetest", runtimetest.ProbeDir), Ref: probe64})
 	if err == nil && result.Digest == "" {
 		err = errors.New("build gave no digest")
 	}

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/writ-dev/writ/nodeagent/internal/hostcheck"
+	"github.com/writ-dev/writ/internal/hostcheck"
 )
 
 // reentered marks the environment of a program that Reenter started.

@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // asNobody starts this program as an ordinary user in a given role; root's run

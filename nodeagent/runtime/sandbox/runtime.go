@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/writ-dev/writ/nodeagent/internal/hostcheck"
+	"github.com/writ-dev/writ/internal/hostcheck"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
 )

@@ -17,16 +17,14 @@
 //
 // The package never touches addresses, routes or firewall rules, and never
 // changes the program's own namespaces, limits or credentials.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package sandbox
 
 import (
 	"errors"
 	"log/slog"
 
+	"github.com/writ-dev/writ/internal/hostcheck"
 	"github.com/writ-dev/writ/nodeagent/image"
-	"github.com/writ-dev/writ/nodeagent/internal/hostcheck"
 )
 
 // Options of a Runtime.

@@ -6,7 +6,7 @@ import (
 	"context"
 	"net"
 
-	"github.com/writ-dev/writ/nodeagent/internal/hostcheck"
+	"github.com/writ-dev/writ/internal/hostcheck"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 

@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/writ-dev/writ/lang/shellword"
+	"github.com/writ-dev/writ/internal/shellword"
 )
 
 const (

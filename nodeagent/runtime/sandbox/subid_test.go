@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // runWithSubIDs runs cmd as nobody, in a private mount namespace where

@@ -11,8 +11,8 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/internal/schema"
 	"github.com/writ-dev/writ/render/internal/typo"
-	"github.com/writ-dev/writ/render/schema"
 )
 
 // Absence validates assertions that a bundle lacks a document or a field.

@@ -18,8 +18,8 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/structural"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/internal/schema"
 	"github.com/writ-dev/writ/render/internal/typo"
-	"github.com/writ-dev/writ/render/schema"
 )
 
 // Kind is one version of a kind.

@@ -12,7 +12,7 @@ import (
 	"github.com/writ-dev/writ/cluster/expression"
 	"github.com/writ-dev/writ/cluster/structural"
 	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/render/schema"
+	"github.com/writ-dev/writ/render/internal/schema"
 )
 
 // Each is the step of a field path that selects any item of a list or value of a map.

@@ -16,8 +16,8 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
+	"github.com/writ-dev/writ/render/internal/schema"
 	"github.com/writ-dev/writ/render/internal/typo"
-	"github.com/writ-dev/writ/render/schema"
 )
 
 var versionPattern = regexp.MustCompile(`^v\d+((alpha|beta)\d*)?$`)

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/render"
 )
 
@@ -29,7 +31,7 @@ spec:
 		FS: files, Dir: ".", Prefix: ".",
 		Remotes: func() []string { return []string{"https://git.example/repo"} },
 		Render: func(ctx context.Context, t render.Target) (*render.Bundle, error) {
-			return render.Render(ctx, t.Options(files, ".", nil))
+			return frontend.Render(ctx, t.Options(files, ".", nil))
 		},
 	})
 	if err != nil {

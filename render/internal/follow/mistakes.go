@@ -10,10 +10,10 @@ import (
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/internal/schema"
 	"github.com/writ-dev/writ/render/internal/sops"
 	"github.com/writ-dev/writ/render/internal/typo"
 	"github.com/writ-dev/writ/render/internal/unread"
-	"github.com/writ-dev/writ/render/schema"
 )
 
 // failIfMisnamed reports a missing object that the tree has under almost that name.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 const referenceIntroduction = `<!-- Generated from the tables in render/internal/follow by 'make docs'. Do not edit. -->

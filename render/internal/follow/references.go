@@ -17,9 +17,9 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/yaml"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/internal/schema"
 	"github.com/writ-dev/writ/render/internal/typo"
 	"github.com/writ-dev/writ/render/internal/unread"
-	"github.com/writ-dev/writ/render/schema"
 )
 
 // codeReference is the code that package check has for references to nothing.

@@ -8,6 +8,8 @@ import (
 	"path"
 	"slices"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -196,7 +198,7 @@ func (t *tree) runBuilds(ctx context.Context, resolved []*resolution) (next []*e
 		t.reportPlugin(b)
 		t.reportProblems(b, slices.Concat(b.problems, b.takeUndefinedVariables()))
 		if b.bundle == nil {
-			outline, _ := new(render.Outliner).Outline(b.target.Options(t.FS, t.Dir, nil)) // it lists what it can
+			outline, _ := new(frontend.Outliner).Outline(b.target.Options(t.FS, t.Dir, nil)) // it lists what it can
 			for _, name := range append(outline.Files, path.Join(t.Dir, b.target.Entry)) {
 				t.covered[name] = true
 			}

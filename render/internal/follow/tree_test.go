@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 )
@@ -56,7 +58,7 @@ func followRoot(t *testing.T, root string) *Result {
 			if render.Language(target.Settings.Language) == render.Kustomize {
 				target = render.Target{Entry: target.Entry}
 			}
-			return render.Render(ctx, target.Options(files, ".", nil))
+			return frontend.Render(ctx, target.Options(files, ".", nil))
 		},
 	})
 	if err != nil {

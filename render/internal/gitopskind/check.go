@@ -14,8 +14,8 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/structural"
+	"github.com/writ-dev/writ/render/internal/schema"
 	"github.com/writ-dev/writ/render/internal/typo"
-	"github.com/writ-dev/writ/render/schema"
 )
 
 const (

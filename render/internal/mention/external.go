@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/writ-dev/writ/cluster/envvar"
+	"github.com/writ-dev/writ/internal/envvar"
 )
 
 var (

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/writ-dev/writ/lang/confine"
+	"github.com/writ-dev/writ/internal/confine"
 	"github.com/writ-dev/writ/lang/diag"
 )
 

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/writ-dev/writ/lang/confine"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/confine"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 func TestConfinedWithGivenKeys(t *testing.T) {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 )
@@ -37,7 +39,7 @@ func (w *walker) isCoveredByProjects(dir string) bool {
 
 // indexImportedPackages returns the directories of the CUE packages that programs import.
 func indexImportedPackages(module fs.FS, programs []Program) map[string]bool {
-	var outliner render.Outliner
+	var outliner frontend.Outliner
 	imported := map[string]bool{}
 	for _, p := range programs {
 		outline, _ := outliner.Outline(render.Options{FS: module, Entry: p.Entry}) // it lists what it can

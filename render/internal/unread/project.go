@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render"
 )
@@ -63,7 +65,7 @@ type Project struct {
 
 	files     *projectFiles
 	languages map[string]render.Language
-	outliner  render.Outliner
+	outliner  frontend.Outliner
 }
 
 // projectFiles are the CUE and Jsonnet files of a project.

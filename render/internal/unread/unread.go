@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/split"
@@ -305,7 +307,7 @@ func (w *walker) addFile(name string) {
 // outlinePrograms adds the files that are read only in another environment, by an
 // unselected unit, by another program or by a test.
 func (w *walker) outlinePrograms() {
-	outliner := render.Outliner{Store: w.Store}
+	outliner := frontend.Outliner{Store: w.Store}
 	add := func(o render.Options, self string) {
 		outline, err := outliner.Outline(o)
 		entry, _ := lang.ResolveEntry(w.FS, o.Entry)

@@ -12,8 +12,8 @@ import (
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/cluster/quota"
+	"github.com/writ-dev/writ/internal/podstate"
 )
 
 func findScaleTarget(a *autoscalingv2.HorizontalPodAutoscaler) object.Key {

@@ -58,7 +58,6 @@ A relative --cgroup-parent is below containerd's cgroup on cgroup v1, and beside
 	f := cmd.Flags()
 	f.StringVar(&o.Name, "name", "", "node name (default: the host name)")
 	f.StringVar(&o.Dir, "dir", "", "directory for the node's identity, pod data and volumes (default: ~/.local/state/writ/nodes/NAME)")
-	aliasFlag(cmd, "dir", "data")
 	f.StringVar(&o.Join, "join", "", "`URL` of the server (default: $WRIT_JOIN, then the stored one)")
 	f.StringVar(&o.Token, "token", "", "join token from 'writ token create' (default: $WRIT_TOKEN)")
 	f.StringVar(&o.TokenFile, "token-file", "", "read the join token from this `file`")

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -118,7 +120,7 @@ func (s *sourceFlags) inputCandidates(p *render.Project, dir fs.FS) []string {
 		names = map[string]string{}
 	}
 	seen := map[string]bool{}
-	var outliner render.Outliner
+	var outliner frontend.Outliner
 	for _, t := range allTargets(p, dir, s.Units...) {
 		maps.Copy(names, t.Offers)
 		maps.Copy(names, t.Inputs)

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/apply/review"
-	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy/compare"
+	"github.com/writ-dev/writ/internal/atomicfile"
 	"github.com/writ-dev/writ/render/project"
 )
 

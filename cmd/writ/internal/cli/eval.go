@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/render/locate"
 )
 
 func (a *app) evalCmd() *cobra.Command {

@@ -88,7 +88,7 @@ accept that. You can delete .writ at any time.`,
 			return fetch.All(cmd.Context(), c, *o)
 		},
 	}
-	src.register(cmd)
+	src.registerSelection(cmd)
 	src.registerFollow(cmd)
 	f.registerOptions(cmd, "")
 	cmd.Flags().BoolVar(&f.Update, "update", false, "resolve the charts' version ranges and tags again")

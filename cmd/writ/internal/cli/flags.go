@@ -28,14 +28,17 @@ func allNamespacesFlag(cmd *cobra.Command, all *bool) {
 
 const errNameInAllNamespaces = terminal.UsageError("names cannot be combined with --all-namespaces")
 
-// aliasFlag accepts another name for one of the command's flags.
-func aliasFlag(cmd *cobra.Command, name, alias string) {
-	cmd.Flag(name).Usage += " (alias: --" + alias + ")"
-	next := cmd.Flags().GetNormalizeFunc()
-	cmd.Flags().SetNormalizeFunc(func(f *pflag.FlagSet, given string) pflag.NormalizedName {
-		if given == alias {
-			given = name
-		}
-		return next(f, given)
-	})
+// switchValue hides from pflag that a flag is boolean, so that help shows no "[=true|false]".
+// The flag still needs no value.
+type switchValue struct{ pflag.Value }
+
+// hideSwitchValues applies switchValue to the flags of a command.
+func hideSwitchValues(cmd *cobra.Command) {
+	for _, flags := range []*pflag.FlagSet{cmd.LocalFlags(), cmd.InheritedFlags()} {
+		flags.VisitAll(func(f *pflag.Flag) {
+			if f.Value.Type() == "bool" {
+				f.Value = switchValue{f.Value}
+			}
+		})
+	}
 }

@@ -7,12 +7,13 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/source/sourcetree"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/render"
 )
 
 func (a *app) fmtCmd() *cobra.Command {
@@ -42,7 +43,7 @@ directories are skipped.`,
 			changed, total := []string{}, 0
 			var problems diag.List
 			for _, arg := range args {
-				files, err := render.Sources(cmp.Or(strings.TrimSuffix(arg, "..."), "."))
+				files, err := frontend.Sources(cmp.Or(strings.TrimSuffix(arg, "..."), "."))
 				if err != nil {
 					return err
 				}

@@ -68,7 +68,7 @@ and Deployment/web:8080 a port of the pods. JSON has nodes, edges, notes and ans
 			return g.Print(a.ui, output)
 		},
 	}
-	src.register(cmd)
+	src.registerSelection(cmd)
 	src.registerFollow(cmd)
 	fetch.register(cmd)
 	f := cmd.Flags()

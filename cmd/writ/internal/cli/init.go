@@ -15,9 +15,9 @@ import (
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/source/survey"
+	"github.com/writ-dev/writ/internal/atomicfile"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/editor"
 )

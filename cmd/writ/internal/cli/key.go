@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/apply/git"
-	"github.com/writ-dev/writ/cluster/seal"
 	"github.com/writ-dev/writ/cluster/server"
+	"github.com/writ-dev/writ/internal/seal"
 )
 
 func (a *app) keyCmd() *cobra.Command {

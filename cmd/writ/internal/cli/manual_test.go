@@ -18,13 +18,15 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 const repository = "../../../.."
 
 func writeReference(w io.Writer, cmd *cobra.Command) {
 	fmt.Fprintf(w, "\n## %s\n\n%s.\n\n```\n", strings.Replace(cmd.CommandPath(), "writ project", "writ help project", 1), cmd.Short)
+	hideSwitchValues(cmd)
+
 	var parts []string
 	if cmd.Runnable() {
 		parts = append(parts, cmd.UseLine())
@@ -67,7 +69,7 @@ func readManual(t *testing.T) map[string]string {
 
 	for _, name := range []string{
 		"README.md", "CHANGELOG.md", "CONTRIBUTING.md", ".github/SECURITY.md", ".ci/RELEASING.md",
-		"cmd/writ/internal/systemtest/README.md", "nodeagent/network/TESTING.md",
+		"cmd/writ/internal/systemtest/README.md", "nodeagent/internal/network/TESTING.md",
 	} {
 		files = append(files, filepath.Join(repository, name))
 	}

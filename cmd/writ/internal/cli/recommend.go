@@ -82,7 +82,7 @@ In JSON, saving is in millicores or bytes.`,
 			return err
 		},
 	}
-	src.register(cmd)
+	src.registerSelection(cmd)
 	a.targetFlag(cmd)
 	f := cmd.Flags()
 	f.BoolVar(&write, "write", false, "write the proposed values to the source files")

@@ -11,7 +11,7 @@ import (
 	"github.com/writ-dev/writ/render"
 )
 
-const unconfinedUsage = "run helm, kustomize and sops for Sources even if the kernel cannot confine them"
+const unconfinedUsage = "run helm and sops for Sources even if the kernel cannot confine them"
 
 // registerCapFlags adds the flags that cap the limits of a Source's writ.yaml.
 func registerCapFlags(f *pflag.FlagSet, prefix string, l *render.Limits) {

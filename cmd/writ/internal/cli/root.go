@@ -118,6 +118,11 @@ diagnostics.`,
 	}
 	root.Version = versionLine()
 	root.SetVersionTemplate("{{.Version}}\n")
+	printUsage := root.UsageFunc()
+	root.SetUsageFunc(func(cmd *cobra.Command) error {
+		hideSwitchValues(cmd)
+		return printUsage(cmd)
+	})
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if args := cmd.Flags().Args(); cmd.HasSubCommands() && len(args) > 0 {
 			return cmd.ValidateArgs(args) // the unknown command, rather than its flags

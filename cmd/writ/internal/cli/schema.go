@@ -10,10 +10,10 @@ import (
 
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/source/clustercrds"
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/editor"
-	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
 )
 

@@ -132,7 +132,6 @@ each a /12 to a /24.`,
 	cmd.AddCommand(a.useCluster(a.serverRemoveCmd()))
 	f := cmd.Flags()
 	f.StringVar(&o.Data, "data", "", "directory for cluster state (required)")
-	aliasFlag(cmd, "data", "dir")
 	f.StringVar(&o.Listen, "listen", "127.0.0.1:6443", "address to serve the API on")
 	f.StringVar(&o.Advertise, "advertise", "", "`HOST[:PORT]` at which nodes and other servers reach the API (default: $WRIT_ADDRESS, then from --listen)")
 	f.StringSliceVar(&o.CertificateNames, "tls-san", nil, "extra DNS `names` or IP addresses for the API's certificate")

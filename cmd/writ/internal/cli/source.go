@@ -53,21 +53,35 @@ func (s *sourceFlags) registerInputs(cmd *cobra.Command) {
 	f.StringArrayVarP(&s.Environments, "env", "e", nil, "environment in writ.yaml")
 }
 
+// register adds the flags of a command that is about evaluating a project or deploying it.
 func (s *sourceFlags) register(cmd *cobra.Command) {
+	s.registerSelection(cmd)
+	s.registerEvaluators(cmd)
+}
+
+// registerSelection adds the flags of a command that only needs a project's documents.
+func (s *sourceFlags) registerSelection(cmd *cobra.Command) {
 	f := cmd.Flags()
 	s.registerInputs(cmd)
 	f.StringVar(&s.Entry, "entry", "", "file or directory to evaluate, relative to DIR (default: from writ.yaml, or DIR)")
 	f.StringArrayVar(&s.Units, "unit", nil, "select units in writ.yaml by name or pattern (repeatable)")
-	s.registerSettings(cmd)
+	s.registerSearch(cmd)
 	s.completeSource(cmd)
 	f.BoolVar(&s.noCache, "no-cache", false, "do not read or write the cache")
 }
 
-// registerSettings adds the flags that are about how programs are evaluated, whatever
-// they are.
+// registerSettings adds the flags about how programs are evaluated, without those that select any.
 func (s *sourceFlags) registerSettings(cmd *cobra.Command) {
+	s.registerSearch(cmd)
+	s.registerEvaluators(cmd)
+}
+
+func (s *sourceFlags) registerSearch(cmd *cobra.Command) {
+	cmd.Flags().StringArrayVarP(&s.Search, "jpath", "J", nil, "Jsonnet import path, searched before lib and vendor; later paths take precedence (repeatable)")
+}
+
+func (s *sourceFlags) registerEvaluators(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringArrayVarP(&s.Search, "jpath", "J", nil, "Jsonnet import path, searched before lib and vendor; later paths take precedence (repeatable)")
 	f.StringVar(&s.Jsonnet, "jsonnet", "", "Jsonnet evaluator: writ or go-jsonnet (default: from writ.yaml, or writ)")
 	f.StringVar(&s.CUE, "cue", "", "evaluation of CUE packages: split or whole (default: from writ.yaml, or split)")
 	f.StringVar(&s.ModCache, "modcache", "", "CUE module cache inside the module, in the layout of CUE_CACHE_DIR")

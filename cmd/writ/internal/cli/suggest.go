@@ -65,7 +65,7 @@ suggestion that is not a Dependency has the kind Offer, Caller or Service.`,
 		},
 	}
 
-	src.register(cmd)
+	src.registerSelection(cmd)
 	a.targetFlag(cmd)
 	cmd.Flags().BoolVar(&o.Write, "write", false, "make the changes in the project's source")
 	cmd.Flags().BoolVar(&o.Narrow, "narrow", false, "reduce dependencies on any port or any public host to what was used")

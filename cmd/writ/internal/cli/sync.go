@@ -22,8 +22,8 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy/gitops"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/locate"
 )
 
 // syncFlags are those of every verb below sync.

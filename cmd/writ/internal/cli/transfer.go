@@ -74,7 +74,7 @@ fails or the dump is cut off, the database stays empty.`,
 func (a *app) registerTransferFlags(cmd *cobra.Command, flags *transferFlags) {
 	flags.source.purpose = project.ToCheck
 	flags.source.needsAllUnits = true
-	flags.source.register(cmd)
+	flags.source.registerSelection(cmd)
 	flags.source.registerNamespace(cmd)
 	registerCopyName(cmd, &flags.copy)
 	a.targetFlag(cmd)

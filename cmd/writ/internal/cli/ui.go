@@ -63,7 +63,7 @@ pods. A list has at most 250 rows, a chart 8 series, and a log line 4 KiB.`,
 			return nil
 		},
 	}
-	src.register(cmd)
+	src.registerSelection(cmd)
 	a.targetFlag(cmd)
 	f := cmd.Flags()
 	f.StringVar(&listen, "listen", ui.DefaultAddress, "loopback address to serve on; port 0 picks a free port")

@@ -13,8 +13,8 @@ import (
 
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy/compare"
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang/split"
-	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
 	"github.com/writ-dev/writ/render/units"
 )

@@ -18,9 +18,9 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/base/destination"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
-	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
 )
 
@@ -47,9 +47,9 @@ type Cluster struct {
 // Close closes idle connections.
 func (c *Cluster) Close() { c.Direct.Close() }
 
-// ReadFeatures lets a plan for Writ's cluster check the features that it uses.
-func (c *Cluster) ReadFeatures(ctx context.Context) (*api.FeatureSupport, error) {
-	return c.Direct.ReadFeatures(ctx)
+// ReadProtocol lets a plan for Writ's cluster check that its members are current.
+func (c *Cluster) ReadProtocol(ctx context.Context) (*api.ProtocolReport, error) {
+	return c.Direct.ReadProtocol(ctx)
 }
 
 // Version lets a plan compare its charts with the cluster.

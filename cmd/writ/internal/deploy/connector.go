@@ -11,11 +11,11 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/base/destination"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/internal/locate"
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
-	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/apply"
-	"github.com/writ-dev/writ/lang/shellword"
+	"github.com/writ-dev/writ/internal/shellword"
 )
 
 // DevelopmentWaiver lets writ up apply without asking. It covers all but the deletion of data.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/imagearchive"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
+	"github.com/writ-dev/writ/internal/imagearchive"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/render"
@@ -193,9 +193,6 @@ func (c *Change) inspectUploads(ctx context.Context, i *apply.Image) error {
 	}
 	for _, namespace := range i.Namespaces {
 		switch status, err := c.Direct.ImageStatus(ctx, namespace, ref.Digest); {
-		case errors.Is(err, errors.ErrUnsupported):
-			c.warn("nodes on other machines cannot get image %s, because the server is too old to store images; upgrade the servers and agents, or %s", ref.Name, registryRemedy)
-			return nil
 		case apierrors.IsForbidden(err): // Roles from before uploads keep working where the nodes have the image.
 			c.warn("nodes on other machines cannot get image %s, because you may not upload it for namespace %s; %s", ref.Name, namespace, rightsRemedy)
 		case err != nil:

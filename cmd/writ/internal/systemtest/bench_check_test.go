@@ -14,7 +14,7 @@ import (
 	"k8s.io/client-go/openapi/openapitest"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // BenchmarkCheckRepository compares writ check with kustomize and kubeconform on 100

@@ -14,7 +14,7 @@ import (
 
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // BenchmarkLargeJsonnet renders programs with Writ and with go-jsonnet in turn, and reports

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // BenchmarkKubeApply compares 'writ apply' of a CRD-heavy release with 'kubectl

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // browser drives one page of Chromium over the DevTools pipe. It resolves no names.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // developGuide is the page that starts its own cluster, and needs no kubectl.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // TestDiskFaults fills and corrupts the disks of a leader and a follower under

@@ -22,7 +22,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // TestPowerFaults cuts the power under servers and a node; see README.md.

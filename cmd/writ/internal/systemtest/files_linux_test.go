@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // serviceUser stands for the user of a systemd unit.

@@ -23,11 +23,11 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/consensus"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/seal"
 	"github.com/writ-dev/writ/cluster/server"
 	"github.com/writ-dev/writ/cluster/store"
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/seal"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 var healthFlags = []string{"--alertmanager=http://" + alertmanagerAddress, "--metrics-interval=1s", "--election-timeout=2s"}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // TestAutomaticHTTPS follows one certificate through the failures of its authority. The

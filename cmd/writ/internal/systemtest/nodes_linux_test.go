@@ -25,8 +25,8 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd/containerdtest"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // labCluster is a server in the test's network, and nodes n1, n2... on containerd.

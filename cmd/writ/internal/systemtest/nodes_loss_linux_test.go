@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // TestMachineLoss cuts off a machine that has a node, and the server that the other node uses.

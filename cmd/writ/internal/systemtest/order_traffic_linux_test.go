@@ -12,7 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/changes"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // An edit, in these numbers, is one commit of a sequence. It often has two changes.

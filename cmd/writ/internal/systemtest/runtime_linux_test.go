@@ -8,8 +8,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd/containerdtest"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // TestRuntimeScripts gives each script a private containerd. $RUNTIME holds its

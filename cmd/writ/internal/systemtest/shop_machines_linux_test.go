@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 var machineNames = []string{"n1", "n2", "n3"}

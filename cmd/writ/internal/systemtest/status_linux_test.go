@@ -13,7 +13,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // TestStatus runs its scripts in a mount namespace, where they can fill disks.

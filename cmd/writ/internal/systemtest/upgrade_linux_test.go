@@ -1,8 +1,8 @@
 package systemtest
 
 import (
-	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,17 +16,12 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
-	"github.com/writ-dev/writ/cluster/feature"
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
-// releasedFeatures are the features that the last release has.
-var releasedFeatures = []string{
-	"all-external-ports", "any-public-host", "any-service-port", "blueprint-placeholders", "class-tools",
-	"class-versions", "dependency-variables", "edition-2027", "ingress-protection", "logins",
-	"protect-availability", "release-renames", "service-instances", "stable-address", "tasks",
-}
+// newSamples are those whose checks expect what only this version's client does.
+var newSamples = []string{"accepted-restarts", "edition-2027", "protect-availability"}
 
 // upgradeLab has three servers and the agent of node n1, all in the test's own network.
 type upgradeLab struct {
@@ -37,8 +32,9 @@ type upgradeLab struct {
 	stage   int
 }
 
-// TestRollingUpgrade applies a sample of every feature at every stage of an upgrade from the
-// last release. Each must take effect, or be refused with the name of the lagging member.
+// TestRollingUpgrade applies samples at every stage of an upgrade from the last release. That
+// release's client must work throughout. This version's client must be refused, with the name
+// of the lagging member, until the upgrade is complete.
 func TestRollingUpgrade(t *testing.T) {
 	testenv.RequireSuite(t, "system")
 	testenv.RequireKubectl(t)
@@ -57,58 +53,43 @@ func TestRollingUpgrade(t *testing.T) {
 	u.startMember(2, released, join...)
 	u.await(`3 of 3 voters`, "writ status")
 	u.restartAgent(released)
-	u.tryFeatures("the leading server runs an older release", "the leading server runs an older release")
+	u.expectRefusal("the leading server runs an older release")
 
 	u.startMember(1, "writ")
 	u.startMember(2, "writ")
-	u.tryFeatures("the leading server runs an older release", "the leading server runs an older release")
+	u.applySamples(released)
+	u.expectRefusal("the leading server runs an older release")
 
 	u.startMember(0, released) // it hands the leadership over
-	oldServer := "an older release runs on server " + formatMemberAddress(0)
-	u.tryFeatures(oldServer, oldServer)
+	u.applySamples(released)
+	u.expectRefusal("have not answered: " + formatMemberAddress(0))
 
 	// A server that is down counts with its last report.
 	u.killMember(0)
-	u.awaitGaps(api.FeatureGap{Servers: []string{formatMemberAddress(0)}, Nodes: []string{"n1"}})
+	u.awaitLevels(1, 1)
 
 	u.startMember(0, "writ")
-	u.tryFeatures("", "an older agent runs on node n1")
-	for _, f := range feature.List() {
-		if f.NeedsAgents && !slices.Contains(releasedFeatures, f.Name) {
-			u.await(`does not enforce these features: .*`+f.Name, "writ status")
-		}
-	}
+	u.awaitLevels(api.Protocol, 1)
+	u.expectRefusal("these nodes run an older agent: n1")
+	u.await(`older protocol level 1`, "writ status")
 
 	u.restartAgent("writ")
-	u.tryFeatures("", "")
+	u.applySamples(released)
+	u.applySamples("writ")
 
-	// Neither a dead leader nor a dead node blocks a feature that it had.
+	// Neither a dead leader nor a dead node holds back a level that it had.
 	stopProcess(u.agent, syscall.SIGKILL)
 	u.killMember(u.findLeader())
-	u.awaitGaps(api.FeatureGap{})
+	u.awaitLevels(api.Protocol, api.Protocol)
 
 	u.restartAgent(released)
-	u.awaitGaps(api.FeatureGap{Nodes: []string{"n1"}})
+	u.awaitLevels(api.Protocol, 1)
 }
 
-// awaitGaps waits until the cluster reports that the members which run the last release lack
-// the features added since, and that no member lacks any other feature.
-func (u *upgradeLab) awaitGaps(outdated api.FeatureGap) {
-	want := api.FeatureSupport{Features: map[string]api.FeatureGap{}}
-	for _, f := range feature.List() {
-		switch {
-		case slices.Contains(releasedFeatures, f.Name):
-			want.Features[f.Name] = api.FeatureGap{}
-		case f.NeedsAgents:
-			want.Features[f.Name] = outdated
-		default:
-			want.Features[f.Name] = api.FeatureGap{Servers: outdated.Servers}
-		}
-	}
-
-	text, err := json.Marshal(want.Features)
-	must(u.t, err)
-	u.await(regexp.QuoteMeta(string(text)), "kubectl get --raw "+api.PathFeatures)
+// awaitLevels waits until the cluster reports these levels for its first server and its node.
+func (u *upgradeLab) awaitLevels(server, node int) {
+	pattern := fmt.Sprintf(`"%s":%d.*"n1":%d`, regexp.QuoteMeta(formatMemberAddress(0)), server, node)
+	u.await(pattern, "kubectl get --raw "+api.PathProtocol)
 }
 
 func newUpgradeLab(t *testing.T) *upgradeLab {
@@ -175,55 +156,37 @@ func (u *upgradeLab) findLeader() int {
 	return 0
 }
 
-// tryFeatures takes the causes of the refusal of a new feature that only servers need, and
-// of one that agents need too. An empty cause means that the feature must work.
-func (u *upgradeLab) tryFeatures(ofServers, ofAgents string) {
-	u.stage++
-	for _, f := range feature.List() {
-		switch {
-		case slices.Contains(releasedFeatures, f.Name):
-			u.tryFeature(f, "")
-		case f.NeedsAgents:
-			u.tryFeature(f, ofAgents)
-		default:
-			u.tryFeature(f, ofServers)
-		}
+// expectRefusal checks that this version's client writes nothing, and says why.
+func (u *upgradeLab) expectRefusal(cause string) {
+	u.writeProject("accepted-restarts", "refused", "refused")
+
+	out, err := u.try(machine{}, "writ", "apply", "refused", "--yes", "--no-wait")
+	if err == nil || !strings.Contains(out, cause) || !strings.Contains(out, api.CodeUpgradeNeeded) {
+		u.t.Errorf("got %v, want %q:\n%s", err, cause, out)
+	}
+	if out := u.run("kubectl get deployments"); strings.Contains(out, "refused") {
+		u.t.Errorf("a refused apply has written:\n%s", out)
 	}
 }
 
-func (u *upgradeLab) tryFeature(f feature.Feature, cause string) {
-	name := fmt.Sprintf("%s-%d", f.Name, u.stage)
-	command, pattern, hasCheck := strings.Cut(strings.ReplaceAll(u.samples[f.Name+".check"], "NAME", name), "\n")
-	if !hasCheck {
-		u.t.Fatalf("testdata/upgrade/features.txtar has no sample of %s", f.Name)
-	}
-
-	if u.writeProject(f.Name+".before", name+"-before", name) {
-		u.run("writ apply " + name + "-before --yes --no-wait")
-	}
-	u.writeProject(f.Name, name, name)
-	out, err := u.try(machine{}, "writ", "apply", name, "--yes", "--no-wait", "--adopt")
-
-	if cause == "" && err != nil {
-		u.t.Errorf("%s is refused: %v\n%s", name, err, out)
-		return
-	}
-	if cause == "" {
-		u.await(strings.TrimSpace(pattern), command)
-		return
-	}
-
-	refusal := fmt.Sprintf("(feature %s): %s", f.Name, cause)
-	if err == nil || !strings.Contains(out, refusal) {
-		u.t.Errorf("%s: got %v, want %q:\n%s", name, err, refusal, out)
-	}
-
-	// A new leader refuses by itself, whatever the client is.
-	if _, hasObjects := u.samples[f.Name+"/sample.yaml"]; hasObjects && !strings.Contains(cause, "leading") {
-		out, _ := u.try(machine{}, "kubectl", "create", "-f", name+"/worker.yaml", "-f", name+"/sample.yaml")
-		if !strings.Contains(out, refusal) {
-			u.t.Errorf("%s with kubectl: want %q:\n%s", name, refusal, out)
+// applySamples checks that each sample takes effect when a client applies it.
+func (u *upgradeLab) applySamples(binary string) {
+	u.stage++
+	for _, file := range slices.Sorted(maps.Keys(u.samples)) {
+		sample, isCheck := strings.CutSuffix(file, ".check")
+		if !isCheck || binary != "writ" && slices.Contains(newSamples, sample) {
+			continue
 		}
+
+		name := fmt.Sprintf("%s-%d", sample, u.stage)
+		if u.writeProject(sample+".before", name+"-before", name) {
+			u.run(binary + " apply " + name + "-before --yes --no-wait")
+		}
+		u.writeProject(sample, name, name)
+		u.run(binary + " apply " + name + " --yes --no-wait --adopt")
+
+		command, pattern, _ := strings.Cut(strings.ReplaceAll(u.samples[file], "NAME", name), "\n")
+		u.await(strings.TrimSpace(pattern), command)
 	}
 }
 

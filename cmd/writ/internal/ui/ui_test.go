@@ -17,6 +17,8 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	appsv1 "k8s.io/api/apps/v1"
 	"sigs.k8s.io/yaml"
 
@@ -197,7 +199,7 @@ func TestSecretsAreNotShown(t *testing.T) {
 	const container = `image: "%s", args: [hunter2], env: [{name: PASSWORD, value: hunter2}], workingDir: /work`
 	secret := `{apiVersion: v1, kind: Secret, metadata: {name: s, namespace: default}, stringData: {password: hunter2}}`
 	f.create(secret, formatDeployment("default", "web", 0, fmt.Sprintf(container, "hunter2")))
-	b := must(render.Render(t.Context(), render.Options{Entry: "app.yaml", Evaluators: render.FrontEnds(), FS: fstest.MapFS{"app.yaml": {Data: []byte(
+	b := must(frontend.Render(t.Context(), render.Options{Entry: "app.yaml", Evaluators: frontend.NewEvaluators(), FS: fstest.MapFS{"app.yaml": {Data: []byte(
 		formatDeployment("default", "web", 3, fmt.Sprintf(container, "web:2")) + "\n---\n" + secret)}}}))
 	source := `{apiVersion: writ.dev/v1alpha1, kind: Source, metadata: {name: s, namespace: default}, spec: {repo: "https://u:hunter2@git.example/r?token=hunter2", inputs: {a: hunter2}},
   status: {drift: ['Deployment.apps default/web .spec.env[name=A].value is "hunter2", not "a; b is hunter2"', ConfigMap default/c is missing],
@@ -343,7 +345,7 @@ func TestSizing(t *testing.T) {
 	f := newFixture(t)
 	web := formatDeployment("default", "web", 0, "image: a, resources: {requests: {memory: 64Mi}}")
 	f.create(web)
-	b := must(render.Render(t.Context(), render.Options{Entry: "app.yaml", Evaluators: render.FrontEnds(), FS: fstest.MapFS{"app.yaml": {Data: []byte(web)}}}))
+	b := must(frontend.Render(t.Context(), render.Options{Entry: "app.yaml", Evaluators: frontend.NewEvaluators(), FS: fstest.MapFS{"app.yaml": {Data: []byte(web)}}}))
 	const section, proxy = "default/Deployment/web?section=sizing", "/services/prometheus:9090/proxy/api/v1/"
 	expect(t, get(f.start(Options{})+section), "requests.memory", "no-data", "!fits")
 	root := f.start(Options{Kubernetes: true, Prometheus: client.PrometheusServer{Address: "monitoring/prometheus:9090"}, LoadProject: func(context.Context) (*Project, error) {

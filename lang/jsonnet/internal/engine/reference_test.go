@@ -21,9 +21,9 @@ import (
 	"github.com/google/go-jsonnet"
 	"github.com/google/go-jsonnet/ast"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 var (

@@ -2,8 +2,6 @@
 
 // Package containerdtest runs a private containerd for a test. A test program
 // that creates a runtime itself must call containerd.Init in TestMain.
-//
-// This package is a building block of Writ. docs/architecture.md lists those for users.
 package containerdtest
 
 import (
@@ -23,9 +21,9 @@ import (
 	"github.com/opencontainers/runtime-spec/specs-go"
 	"golang.org/x/sys/unix"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd"
 	"github.com/writ-dev/writ/nodeagent/runtime/internal/cgroup"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 const config = `version = 2

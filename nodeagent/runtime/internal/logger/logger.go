@@ -26,7 +26,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/writ-dev/writ/nodeagent/image"
-	"github.com/writ-dev/writ/nodeagent/logs"
+	"github.com/writ-dev/writ/nodeagent/internal/logs"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 

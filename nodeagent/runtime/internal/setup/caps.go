@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/writ-dev/writ/cluster/podsecurity"
+	"github.com/writ-dev/writ/internal/podsecurity"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing/fstest"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
@@ -23,7 +25,7 @@ func (m *mismatch) Error() string { return m.reason }
 // completeUnit adds the overrides with which a unit renders exactly the manifests.
 func completeUnit(ctx context.Context, u *source.Unit, want []*manifest) *mismatch {
 	for pass := range 2 { // the second one verifies the overrides
-		b, err := render.Render(ctx, render.Options{FS: fstest.MapFS{"unit.cue": {Data: u.Program()}}, Entry: "unit.cue"})
+		b, err := frontend.Render(ctx, render.Options{FS: fstest.MapFS{"unit.cue": {Data: u.Program()}}, Entry: "unit.cue"})
 		if err != nil {
 			return &mismatch{reason: "the library rejects it: " + diag.From(err)[0].Message}
 		}

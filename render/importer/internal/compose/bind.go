@@ -12,7 +12,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"github.com/writ-dev/writ/render/locate"
+	"github.com/writ-dev/writ/internal/locate"
 )
 
 // bind is what a bind mount becomes. With no field but source set, it is lost.

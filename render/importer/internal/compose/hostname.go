@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/writ-dev/writ/cluster/envvar"
+	"github.com/writ-dev/writ/internal/envvar"
 	"github.com/writ-dev/writ/render/importer/internal/source"
 )
 

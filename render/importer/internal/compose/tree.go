@@ -9,7 +9,7 @@ import (
 	"path"
 	"path/filepath"
 
-	"github.com/writ-dev/writ/render/locate"
+	"github.com/writ-dev/writ/internal/locate"
 )
 
 // The limits of one bind mount. They leave room below the 1 MiB of a ConfigMap.

@@ -16,12 +16,12 @@ import (
 
 	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/client"
-	"github.com/writ-dev/writ/cluster/schedule"
-	"github.com/writ-dev/writ/cluster/seal"
 	"github.com/writ-dev/writ/cluster/server"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/internal/atomicfile"
+	"github.com/writ-dev/writ/internal/schedule"
+	"github.com/writ-dev/writ/internal/seal"
 )
 
 // Options are the argument and the flags of writ backup.
@@ -236,7 +236,7 @@ func (j *job) chooseFileNames() targetPaths {
 // checkVolumes returns an error if a backup lacks any volume.
 func checkVolumes(info server.BackupInfo) error {
 	if !info.HasVolumes {
-		return errors.New("the server is too old to save volumes; upgrade it")
+		return errors.New("the backup has no volumes")
 	}
 
 	var failures []string

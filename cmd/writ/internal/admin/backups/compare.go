@@ -47,10 +47,7 @@ func (r *restorer) compareNodes(ctx context.Context) error {
 }
 
 func explainUnlisted(agent api.NodeHealth) string {
-	switch {
-	case agent.Outdated:
-		return "its agent is too old to list its volumes"
-	case agent.Error != "":
+	if agent.Error != "" {
 		return agent.Error
 	}
 	return "its agent cannot list " + agent.VolumeDisk.Path

@@ -6,8 +6,8 @@ import (
 	"io"
 	"time"
 
-	"github.com/writ-dev/writ/cluster/section"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/internal/section"
 )
 
 // volumesMagic is the line before the sections of a backup with volumes.

@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/writ-dev/writ/cluster/section"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/internal/section"
 )
 
 func TestNoticesArePrintedAndTheStreamIsUnchanged(t *testing.T) {

@@ -63,9 +63,6 @@ func (r *restorer) restoreObjects(ctx context.Context, file server.BackupSource)
 
 	volumes := r.selectSavedVolumes(items)
 	forecasts := r.forecastClaims(ctx, plan, volumes)
-	if err := r.checkReplaceSupported(forecasts); err != nil {
-		return fmt.Errorf("%w\nnothing was restored", err)
-	}
 
 	r.result.Plan = plan
 	plan.Warnings = append(plan.Warnings, r.listReplacementWarnings(ctx, forecasts)...)

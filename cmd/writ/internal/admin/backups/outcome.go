@@ -151,8 +151,6 @@ func (r *restorer) checkWritable(saved server.BackupVolume, live liveClaim) erro
 	case live.state == nil:
 		return nil
 	case !live.state.Exists:
-	case !live.state.CanReplace:
-		return newTooOldError(node, saved.Claim)
 	case volume.MoveTarget(live.volume) != "":
 		return fmt.Errorf("it is moving to node %s; try again afterwards", volume.MoveTarget(live.volume))
 	default:

@@ -91,10 +91,9 @@ func TestDecideOutcome(t *testing.T) {
 		"deleted Node":         {live: liveClaim{claim: claim, volume: same}, want: LeftOut, reason: "choose another with --node"},
 		"deleted Node, --node": {live: liveClaim{claim: claim, volume: same}, options: RestoreOptions{Node: "n2"}, want: Restored},
 
-		"old agent or server": {live: liveClaim{claim: claim, volume: other, state: &api.VolumeState{Exists: true, FreeBytes: 1 << 30}}, options: replace, want: LeftOut, reason: "too old"},
-		"full disk":           {live: liveClaim{claim: claim, volume: other, state: &api.VolumeState{Exists: true, CanReplace: true}}, options: replace, want: LeftOut, reason: "free disk space"},
-		"moving":              {live: withData(moving), options: replace, want: LeftOut, reason: "moving to node n2"},
-		"bare pod":            {live: liveClaim{claim: claim, volume: other, state: used, pods: []*corev1.Pod{{}}}, options: replace, want: LeftOut, reason: "has no controller"},
+		"full disk": {live: liveClaim{claim: claim, volume: other, state: &api.VolumeState{Exists: true, CanReplace: true}}, options: replace, want: LeftOut, reason: "free disk space"},
+		"moving":    {live: withData(moving), options: replace, want: LeftOut, reason: "moving to node n2"},
+		"bare pod":  {live: liveClaim{claim: claim, volume: other, state: used, pods: []*corev1.Pod{{}}}, options: replace, want: LeftOut, reason: "has no controller"},
 	} {
 		r := &restorer{o: test.options, result: RestoreResult{BackupInfo: server.BackupInfo{File: "my backups/b", Created: created, Revision: 20}}}
 		r.o.KeyFile = "key"

@@ -39,7 +39,7 @@ func (r result) recordSuccess(records *backuprecord.Records) {
 		records.Summary.RecordSuccess(r.info.Created, r.info.HasVolumes && !slices.ContainsFunc(r.info.Volumes, isOmitted))
 	}
 	if r.err == nil {
-		records.ClearFailure()
+		records.Summary.Failure = ""
 	}
 }
 
@@ -108,15 +108,11 @@ func Retire(ctx context.Context, ui *terminal.Printer, c api.Client, id string) 
 	var description string
 	err := backuprecord.Update(ctx, c, func(records *backuprecord.Records) error {
 		s, isKnown := records.Find(id)
-		switch {
-		case isKnown:
-			description = backuprecord.Describe(s)
-		case id == backuprecord.UnnamedID && records.HasUnnamedSchedule():
-			description = "backup of an earlier release"
-		default:
+		if !isKnown {
 			return explainUnknownSchedule(records, id)
 		}
 
+		description = backuprecord.Describe(s)
 		records.Remove(id)
 		return nil
 	})
@@ -133,10 +129,6 @@ func explainUnknownSchedule(records *backuprecord.Records, id string) error {
 	for _, s := range records.Schedules {
 		choices = append(choices, backuprecord.ID(s)+"  "+terminal.Sanitize(backuprecord.Describe(s)))
 	}
-	if records.HasUnnamedSchedule() {
-		choices = append(choices, backuprecord.UnnamedID+"  backup of an earlier release")
-	}
-
 	if len(choices) == 0 {
 		return errors.New("the cluster has no backup schedule")
 	}

@@ -50,20 +50,6 @@ func (r *restorer) chooseKeptName(ctx context.Context, claim *corev1.PersistentV
 	}
 }
 
-// checkReplaceSupported keeps objects from going back in time if their data cannot follow.
-func (r *restorer) checkReplaceSupported(forecasts []forecast) error {
-	for _, f := range forecasts {
-		if state := f.live.state; r.o.Replace && f.saved.HasData() && state != nil && state.Exists && !state.CanReplace {
-			return fmt.Errorf("%s: %w", f.description, newTooOldError(f.Node, f.Claim))
-		}
-	}
-	return nil
-}
-
-func newTooOldError(node, claim string) error {
-	return fmt.Errorf("the server or the agent on node %s is too old to replace data; upgrade both, or restore to a new claim with --claim %s --as NAME", node, claim)
-}
-
 // describeWrite tells a plan's reader what a restore does to a claim that exists.
 func describeWrite(o VolumeOutcome) string {
 	if o.Outcome == Restored {

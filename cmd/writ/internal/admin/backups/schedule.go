@@ -164,16 +164,13 @@ func (s *scheduler) load(ctx context.Context) error {
 	}
 
 	record := s.identity
-	previous, isKnown := records.Find(backuprecord.ID(record))
-	if records.HasUnnamedSchedule() {
-		previous.Failure = records.Summary.Failure
-	}
+	previous, isKnown := records.FindPrevious(record)
 	record.LastSuccess = previous.LastSuccess
 	record.LastFile = previous.LastFile
 	record.Failure = previous.Failure
 
 	// A backup by hand in the destination does not show that a failing schedule works again.
-	trustsDestination := listErr == nil && record.Failure == "" && !records.Summary.Next.IsZero()
+	trustsDestination := listErr == nil && record.Failure == "" && len(records.Schedules) > 0
 	if trustsDestination && !s.isCurrent(record, saved) {
 		adoptNewest(&record, saved)
 	}

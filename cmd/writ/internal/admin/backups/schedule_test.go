@@ -19,11 +19,11 @@ import (
 	"github.com/writ-dev/writ/cluster/backuprecord"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/health"
-	"github.com/writ-dev/writ/cluster/schedule"
-	"github.com/writ-dev/writ/cluster/seal"
 	"github.com/writ-dev/writ/cluster/server"
 	"github.com/writ-dev/writ/cluster/volume"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/internal/schedule"
+	"github.com/writ-dev/writ/internal/seal"
 )
 
 // scheduleLab runs schedules against a real server, on a fake clock.
@@ -295,9 +295,6 @@ func TestRetiredScheduleIsNoProblem(t *testing.T) {
 	l.now = l.now.Add(3 * time.Hour)
 	subject := backuprecord.Describe(s.identity)
 	l.expectProblems("BackupFailed "+subject, "BackupOverdue "+subject)
-	if record := l.readRecord(); !strings.Contains(record, "AccessDenied") || !strings.Contains(record, `"next"`) {
-		t.Errorf("a server of an earlier release would see no problem in %s", record)
-	}
 
 	id := backuprecord.ID(s.identity)
 	expectFailure(t, Retire(t.Context(), s.ui, l.cluster, "typo"), id+"  "+subject)

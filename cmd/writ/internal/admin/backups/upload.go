@@ -8,9 +8,9 @@ import (
 	"path"
 	"strings"
 
-	"github.com/writ-dev/writ/cluster/seal"
 	"github.com/writ-dev/writ/cluster/server"
 	"github.com/writ-dev/writ/cmd/writ/internal/admin/s3"
+	"github.com/writ-dev/writ/internal/seal"
 )
 
 // errIncomplete aborts the upload of an incomplete backup to a key that is for complete backups.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
-	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/cluster/volume"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/internal/podstate"
 )
 
 // awaitEarlierMoves keeps a repeated drain from succeeding while the pods of the last one are down.

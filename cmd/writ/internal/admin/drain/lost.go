@@ -17,10 +17,10 @@ import (
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/server"
-	"github.com/writ-dev/writ/cluster/sleep"
 	"github.com/writ-dev/writ/cluster/volume"
 	"github.com/writ-dev/writ/cmd/writ/internal/admin/backups"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // unreachableDelay is the longest time for which a lost node still counts as ready.

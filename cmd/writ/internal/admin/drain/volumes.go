@@ -16,8 +16,8 @@ import (
 	"github.com/writ-dev/writ/cluster/affinity"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
-	"github.com/writ-dev/writ/cluster/podstate"
 	"github.com/writ-dev/writ/cluster/volume"
+	"github.com/writ-dev/writ/internal/podstate"
 )
 
 // listVolumes returns the volumes that are tied to the node and hold data to keep.
@@ -95,7 +95,7 @@ func (d *drainer) moveVolumes(ctx context.Context) error {
 }
 
 func (d *drainer) moveGroup(ctx context.Context, group []*corev1.PersistentVolume, users []*corev1.Pod) error {
-	// This fails on an older server, and on Kubernetes, which would ignore the request.
+	// This fails on Kubernetes, which would ignore the request.
 	if _, err := d.client.ReadVolumeState(ctx, group[0].Name); err != nil {
 		return err
 	}

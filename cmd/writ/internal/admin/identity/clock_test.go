@@ -9,7 +9,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/server"
-	"github.com/writ-dev/writ/cluster/sleep"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // A server whose clock was ahead has issued the node's certificate, and now rejects it.

@@ -23,8 +23,8 @@ import (
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/server"
-	"github.com/writ-dev/writ/cluster/sleep"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/sleep"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 func must[T any](v T, err error) T {

@@ -15,10 +15,10 @@ import (
 
 	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 // Request describes the Login to issue. The fields are those of api.LoginSpec, unless
@@ -177,7 +177,7 @@ func storeLogin(ctx context.Context, c *client.Client, r Request, token auth.Log
 		return object.Object{}, fmt.Errorf("login %q exists; choose another name, or pass --replace to revoke its kubeconfig and issue a new one", r.Name)
 	}
 	if err != nil {
-		return object.Object{}, fmt.Errorf("issue login %q: %w", r.Name, explainOldServer(err))
+		return object.Object{}, fmt.Errorf("issue login %q: %w", r.Name, err)
 	}
 	return stored, nil
 }

@@ -66,7 +66,7 @@ func ListValid(objects []object.Object) (infos []Info) {
 func List(ctx context.Context, c *client.Client) ([]Info, error) {
 	list, err := c.List(ctx, api.LoginKind, api.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list logins: %w", explainOldServer(err))
+		return nil, fmt.Errorf("list logins: %w", err)
 	}
 
 	infos := []Info{}
@@ -101,7 +101,7 @@ func RotateAdmin(ctx context.Context, c *client.Client) (warnings []string, _ er
 	}
 
 	if err := c.RotateAdmin(ctx); err != nil {
-		return nil, fmt.Errorf("rotate the administrator's kubeconfigs: %w", explainOldServer(err))
+		return nil, fmt.Errorf("rotate the administrator's kubeconfigs: %w", err)
 	}
 
 	for _, m := range status.Members {
@@ -110,12 +110,4 @@ func RotateAdmin(ctx context.Context, c *client.Client) (warnings []string, _ er
 		}
 	}
 	return warnings, nil
-}
-
-// explainOldServer adds the remedy to the error of a request that names no object.
-func explainOldServer(err error) error {
-	if apierrors.IsNotFound(err) {
-		return fmt.Errorf("%w; this version of the server has no logins, so upgrade all servers first", err)
-	}
-	return err
 }

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/server"
-	"github.com/writ-dev/writ/lang/shellword"
+	"github.com/writ-dev/writ/internal/shellword"
 )
 
 //go:embed units

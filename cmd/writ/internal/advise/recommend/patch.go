@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/advise/proof"
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang"
-	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
 	"github.com/writ-dev/writ/render/why"
 )

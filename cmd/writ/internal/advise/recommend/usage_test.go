@@ -14,7 +14,7 @@ import (
 	"github.com/writ-dev/writ/cluster/metricstest"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/server"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // recordWeek gives each series the labels that select it on either target.

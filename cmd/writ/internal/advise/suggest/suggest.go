@@ -14,8 +14,8 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/undeclared"
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
 )
 

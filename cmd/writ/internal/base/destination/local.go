@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
+	"github.com/writ-dev/writ/internal/locate"
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/locate"
 )
 
 // findLocal returns the kubeconfig of the running writ up that belongs to dir, or else to the

@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/writ-dev/writ/lang/capped"
+	"github.com/writ-dev/writ/internal/capped"
 )
 
 // builderEnv names the variable that selects a builder, by name or path.

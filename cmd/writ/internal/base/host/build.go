@@ -13,10 +13,10 @@ import (
 
 	"github.com/writ-dev/writ/cmd/writ/internal/base/dockerfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
 )
 

@@ -13,8 +13,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/internal/atomicfile"
 	"github.com/writ-dev/writ/nodeagent/image"
 	"github.com/writ-dev/writ/render/cache"
 )

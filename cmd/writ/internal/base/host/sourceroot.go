@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/base/dockerfile"
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/locate"
 )
 
 // checkSourceRoot refuses a build that leaves the project in dir for a place outside its

@@ -15,9 +15,9 @@ import (
 	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/dockerfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
 )
 

@@ -15,9 +15,9 @@ import (
 	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/dockerfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/locate"
 )
 
 // Sources are the files of a repository that the build of one image can read. All names are

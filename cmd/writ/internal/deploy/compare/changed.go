@@ -12,7 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
-	"github.com/writ-dev/writ/render/locate"
+	"github.com/writ-dev/writ/internal/locate"
 )
 
 // listChangedFiles returns Git's list for the whole repository, with the files of a

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/apply/git"
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
 )
 

@@ -14,8 +14,8 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // An API server on an old etcd fails every watch that asks for initial events.

@@ -153,7 +153,7 @@ func findDeclaration(s access.State, name string) (*access.Declaration, error) {
 func buildDependency(declared *access.Declaration, job string) *api.Dependency {
 	target := api.DependencyTarget{Class: declared.Spec.Class, Use: declared.Name}
 	policy := ""
-	if declared.Tenancy() == api.InstanceShared { // a provider's class changes its name
+	if declared.Tenancy == api.InstanceShared { // a provider's class changes its name
 		target = declared.Shorthand.Spec.Target
 		policy = declared.Spec.DeletionPolicy
 	}
@@ -179,12 +179,7 @@ func bindDependency(d *api.Dependency, others []object.Object, providers []rende
 	}
 
 	i := slices.IndexFunc(bundle.Documents, func(doc render.Document) bool { return doc.Object.Key() == unbound.Key() })
-	bound := *render.DecodeDependency(bundle.Documents[i].Object)
-	if bound.Spec.Target.Provisions() {
-		bound.Spec.Target = api.DependencyTarget{Class: bound.Spec.Target.Class, Use: bound.TargetService().Name}
-		bound.Spec.DeletionPolicy = ""
-	}
-	return &bound, nil
+	return render.DecodeDependency(bundle.Documents[i].Object), nil
 }
 
 // applyProvider returns a declaration with the class and the name that its provider gives it.

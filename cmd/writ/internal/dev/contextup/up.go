@@ -30,8 +30,8 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/subset"
 	"github.com/writ-dev/writ/cmd/writ/internal/ui"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/project"
 )

@@ -14,11 +14,11 @@ import (
 
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/internal/locate"
+	"github.com/writ-dev/writ/internal/watch"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
-	"github.com/writ-dev/writ/render/watch"
 )
 
 // defaultEnvironment is run if none is chosen. Commands that change a shared

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -69,10 +68,7 @@ func (s *session) readBindings(ctx context.Context, workload object.Object) (api
 	}
 
 	bound, err := s.cluster.Direct.WorkloadBindings(ctx, s.Namespace, api.WorkloadReference{Kind: workload.Kind(), Name: workload.Name()})
-	switch {
-	case apierrors.IsNotFound(err):
-		return bound, fmt.Errorf("read the bindings of %s: %w; if the workload exists, upgrade the servers", inspect.FormatWorkload(workload.Key()), err)
-	case err == nil && bound.Incomplete != "":
+	if err == nil && bound.Incomplete != "" {
 		return bound, fmt.Errorf("%s; try again when 'writ get dependencies' shows it as ready", bound.Incomplete)
 	}
 	return bound, err

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/envvar"
+	"github.com/writ-dev/writ/internal/envvar"
 )
 
 const (

@@ -11,10 +11,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/podstate"
-	"github.com/writ-dev/writ/cluster/sleep"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
+	"github.com/writ-dev/writ/internal/podstate"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // defaultShell opens the best shell that an image has.

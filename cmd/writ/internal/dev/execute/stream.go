@@ -14,8 +14,8 @@ import (
 	"golang.org/x/term"
 
 	"github.com/writ-dev/writ/cluster/client"
-	"github.com/writ-dev/writ/cluster/sleep"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // The exit codes of a shell for an interrupted command, a closed pipe and a missing program.

@@ -10,17 +10,12 @@ import (
 	"strings"
 	"time"
 
-	batchv1 "k8s.io/api/batch/v1"
-
 	"github.com/writ-dev/writ/apply/guest"
-	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
-	"github.com/writ-dev/writ/cluster/envvar"
-	"github.com/writ-dev/writ/cluster/feature"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cluster/sleep"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
-	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/internal/envvar"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 const cleanupTimeout = time.Minute
@@ -55,37 +50,8 @@ func (s *session) runInNewPod(ctx context.Context, named object.Object) error {
 	return s.useTask(ctx, task, func(g *guest.Guest, pod string) error { return s.followMainProcess(ctx, g, pod, container.Name) })
 }
 
-// checkTaskSupport fails if Writ's cluster cannot give a Job the access of a workload yet.
-func (s *session) checkTaskSupport(ctx context.Context, workload object.Object) error {
-	if s.cluster.IsKubernetes() {
-		return nil
-	}
-
-	support, err := s.cluster.Direct.ReadFeatures(ctx)
-	if err != nil {
-		return err
-	}
-
-	var job batchv1.Job
-	job.Annotations = map[string]string{api.AnnotationActsFor: workload.Kind() + "/" + workload.Name()}
-	o, err := api.Encode(api.Job, &job)
-	if err != nil {
-		return err
-	}
-
-	var list diag.List
-	for _, problem := range feature.Check(support, object.Object{}, o) {
-		list = append(list, diag.Diagnostic{Code: problem.Code, Object: workload.Key().String(), Message: problem.Message, Hint: problem.Hint})
-	}
-	return list.Err()
-}
-
 // useTask starts the pod of a task, calls use, and removes the pod.
 func (s *session) useTask(ctx context.Context, task guest.Task, use func(g *guest.Guest, pod string) error) error {
-	if err := s.checkTaskSupport(ctx, task.Workload); err != nil {
-		return err
-	}
-
 	task.Name = "writ-exec-" + strings.ToLower(rand.Text()[:8])
 	g, err := guest.PrepareTask(ctx, s.cluster.Direct, task)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/writ-dev/writ/cluster/client"
-	"github.com/writ-dev/writ/nodeagent/stream"
+	"github.com/writ-dev/writ/internal/stream"
 )
 
 // podPort is the only port on which a test pod listens.

@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"github.com/writ-dev/writ/cluster/client"
-	"github.com/writ-dev/writ/cluster/sleep"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // proxy forwards the connections of one local port.

@@ -21,7 +21,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy/gitops"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/devloop"
-	"github.com/writ-dev/writ/lang/confine"
+	"github.com/writ-dev/writ/internal/confine"
 	"github.com/writ-dev/writ/nodeagent"
 )
 

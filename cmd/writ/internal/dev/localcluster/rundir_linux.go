@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
-	"github.com/writ-dev/writ/lang/shellword"
+	"github.com/writ-dev/writ/internal/shellword"
 )
 
 // runDir holds the kubeconfig of one writ up and, without --data, its state.

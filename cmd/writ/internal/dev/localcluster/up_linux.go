@@ -19,7 +19,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/hello"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/published"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/subset"
-	"github.com/writ-dev/writ/lang/shellword"
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"

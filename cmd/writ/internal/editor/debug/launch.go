@@ -15,6 +15,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/jsonnet"
@@ -167,7 +169,7 @@ func (l *launch) renderProgram(ctx context.Context, open evaluatorOpener, out *b
 		if d, ok := evaluators[render.Jsonnet].(*jsonnet.Debugging); ok && o.Probe { // its inputs are made up
 			o.Evaluators[render.Jsonnet] = d.Next
 		}
-		return render.Render(ctx, o)
+		return frontend.Render(ctx, o)
 	}
 	result, err := p.Load(ctx)
 	if result != nil && len(result.Environments) > 0 {

@@ -20,11 +20,11 @@ import (
 
 	"github.com/writ-dev/writ/cmd/writ/internal/base/destination"
 	"github.com/writ-dev/writ/cmd/writ/internal/editor/workspace"
+	"github.com/writ-dev/writ/internal/locate"
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang/worker"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
-	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
 )
 

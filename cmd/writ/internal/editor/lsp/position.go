@@ -7,9 +7,9 @@ import (
 	protocol "github.com/tliron/glsp/protocol_3_16"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/editor/workspace"
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/render/locate"
 )
 
 // findOffset converts a position, which counts UTF-16 code units.

@@ -9,7 +9,7 @@ import (
 	protocol "github.com/tliron/glsp/protocol_3_16"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/editor/workspace"
-	"github.com/writ-dev/writ/render/locate"
+	"github.com/writ-dev/writ/internal/locate"
 )
 
 // question is a place in an open file, with the analysis that knows most about it.

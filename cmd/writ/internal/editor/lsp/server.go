@@ -16,7 +16,7 @@ import (
 
 	"github.com/writ-dev/writ/cmd/writ/internal/editor/dataflow"
 	"github.com/writ-dev/writ/cmd/writ/internal/editor/workspace"
-	"github.com/writ-dev/writ/render/locate"
+	"github.com/writ-dev/writ/internal/locate"
 )
 
 // Options configure Serve.

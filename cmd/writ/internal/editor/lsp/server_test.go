@@ -15,8 +15,8 @@ import (
 
 	protocol "github.com/tliron/glsp/protocol_3_16"
 
-	"github.com/writ-dev/writ/nodeagent/testenv"
-	"github.com/writ-dev/writ/render/locate"
+	"github.com/writ-dev/writ/internal/locate"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 const shop = `

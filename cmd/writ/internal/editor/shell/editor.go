@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/internal/atomicfile"
 )
 
 // Ctrl-C is mapped to keyCancel, because x/term would end the session on it.

@@ -9,13 +9,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cmd/writ/internal/source/declare"
 	"github.com/writ-dev/writ/cmd/writ/internal/source/outline"
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/lint"
-	"github.com/writ-dev/writ/render/locate"
 )
 
 // Fix is an edit that resolves a finding.
@@ -153,7 +155,7 @@ func (s *Snapshot) addDependency(ctx context.Context, f Finding) *Fix {
 		if _, isConsumer := p.Bundle.Find(u.Consumer); !isConsumer {
 			continue
 		}
-		b, err := render.Render(ctx, p.Target.Options(asker.FS, asker.Dir, asker.Evaluators))
+		b, err := frontend.Render(ctx, p.Target.Options(asker.FS, asker.Dir, asker.Evaluators))
 		if isProven = err == nil && !s.isStillUndeclared(u, p.Target.Environment, b); !isProven {
 			return nil
 		}

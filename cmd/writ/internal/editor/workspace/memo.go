@@ -142,7 +142,7 @@ func (m *memo) recall(ctx context.Context, key string, compute func(context.Cont
 	return r, nil
 }
 
-// render is render.Render. For a program that fails, it returns the last good documents with
+// render is frontend.Render. For a program that fails, it returns the last good documents with
 // the errors, so that the checks of other programs still see them. from is what made the bundle.
 func (m *memo) render(ctx context.Context, o render.Options, buffers Buffers) (_ *render.Bundle, from *result, _ error) {
 	key, err := json.Marshal([]any{o.Entry, o.Inputs, o.Offers, o.Namespace, o.FallbackNamespace, o.Settings, o.Optional, o.Probe})

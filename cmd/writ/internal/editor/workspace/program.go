@@ -3,6 +3,8 @@ package workspace
 import (
 	"path/filepath"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/cmd/writ/internal/source/outline"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -67,7 +69,7 @@ func (s *Snapshot) newLocator(c Cursor, p why.Rendering) func(diag.Position) int
 // newAsker returns an Asker that evaluates the given texts.
 func (s *Snapshot) newAsker(buffers Buffers) why.Asker {
 	evaluators := map[render.Language]lang.Evaluator{}
-	for language := range render.FrontEnds() {
+	for language := range frontend.NewEvaluators() {
 		evaluators[language] = s.module.questions.Evaluator(string(language))
 	}
 	return why.Asker{

@@ -14,8 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/editor/dataflow"
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang/worker"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/project"

@@ -13,10 +13,10 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/lockfile"
-	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/lang/tool"
 )
 

@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/jsonnet/bundler"
-	"github.com/writ-dev/writ/render/locate"
 )
 
 // installJsonnet runs jb install in a directory of s, unless its packages are as locked.

@@ -7,7 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
+	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/worker"
@@ -15,7 +18,6 @@ import (
 	"github.com/writ-dev/writ/render/cache"
 	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/lint"
-	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
 	"github.com/writ-dev/writ/stdlib"
 )
@@ -76,7 +78,7 @@ func lintModule(ctx context.Context, name string, nested []string, settings proj
 		defer func() { _ = session.Close() }() // a lost entry is only a cache miss
 		linter = cachedLinter{linter, session}
 	}
-	evaluators := render.FrontEnds()
+	evaluators := frontend.NewEvaluators()
 	for language := range evaluators {
 		evaluators[language] = pool.Evaluator(string(language))
 	}

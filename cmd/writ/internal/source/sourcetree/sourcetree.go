@@ -10,14 +10,16 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/writ-dev/writ/cluster/atomicfile"
+	"github.com/writ-dev/writ/render/frontend"
+
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/internal/atomicfile"
+	"github.com/writ-dev/writ/internal/locate"
+	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/lang/shellword"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/docs"
-	"github.com/writ-dev/writ/render/locate"
 	"github.com/writ-dev/writ/render/project"
 	"github.com/writ-dev/writ/stdlib"
 )
@@ -40,7 +42,7 @@ func runCancelable[T any](ctx context.Context, do func() (T, error)) (result T, 
 }
 
 func formatSource(ctx context.Context, file string, src []byte) ([]byte, error) {
-	return runCancelable(ctx, func() ([]byte, error) { return render.Format(filepath.ToSlash(file), src) })
+	return runCancelable(ctx, func() ([]byte, error) { return frontend.Format(filepath.ToSlash(file), src) })
 }
 
 // FormatStream prints the formatted contents of in, as if it were the named file.

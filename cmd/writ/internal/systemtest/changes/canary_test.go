@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/lang/diag"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // buildCanaryVersions returns two versions. In the second, the canary of web serves requests and

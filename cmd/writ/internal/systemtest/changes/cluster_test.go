@@ -10,24 +10,17 @@ import (
 	"sync"
 	"time"
 
+	"github.com/writ-dev/writ/cluster/controllers"
+
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
-	"github.com/writ-dev/writ/cluster/controllers/dependency"
-	"github.com/writ-dev/writ/cluster/controllers/deployment"
-	"github.com/writ-dev/writ/cluster/controllers/endpoint"
-	"github.com/writ-dev/writ/cluster/controllers/gc"
-	"github.com/writ-dev/writ/cluster/controllers/job"
-	"github.com/writ-dev/writ/cluster/controllers/offer"
-	"github.com/writ-dev/writ/cluster/controllers/replicaset"
-	"github.com/writ-dev/writ/cluster/controllers/statefulset"
-	"github.com/writ-dev/writ/cluster/controllers/storage"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/registry"
-	"github.com/writ-dev/writ/cluster/sleep"
 	"github.com/writ-dev/writ/cluster/store"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 const namespace = "default"
@@ -74,9 +67,7 @@ func startCluster(ctx context.Context, j *judge, seed uint64) (*cluster, error) 
 		}
 	}
 
-	for _, build := range []func(controller.Env) (*controller.Controller, error){
-		deployment.New, replicaset.New, statefulset.New, storage.New, job.New, endpoint.New, offer.New, gc.New, dependency.New,
-	} {
+	for _, build := range controllers.Select("deployment", "replicaset", "statefulset", "storage", "job", "slices", "offer", "gc", "dependency") {
 		loop, err := build(controller.Env{Client: c.client})
 		if err != nil {
 			return nil, err

@@ -17,10 +17,10 @@ import (
 
 	"github.com/writ-dev/writ/cmd/writ/internal/cli"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/hello"
+	"github.com/writ-dev/writ/internal/testenv"
 	"github.com/writ-dev/writ/nodeagent"
 	"github.com/writ-dev/writ/nodeagent/runtime/containerd"
 	"github.com/writ-dev/writ/nodeagent/runtime/sandbox"
-	"github.com/writ-dev/writ/nodeagent/testenv"
 )
 
 // BinDir holds a copy of the test binary named writ; a process of that name

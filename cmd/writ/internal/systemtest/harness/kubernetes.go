@@ -15,7 +15,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 // StartKubernetes starts a control plane with controllers and without nodes, and

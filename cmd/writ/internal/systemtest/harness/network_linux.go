@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/writ-dev/writ/nodeagent/testenv"
+	"github.com/writ-dev/writ/internal/testenv"
 )
 
 const isolatedMarker = "WRIT_TEST_ISOLATED"

@@ -20,7 +20,7 @@ import (
 const logsReadAtOnce = 8
 
 // SearchLogs returns the newest matching lines of a pod or workload, merged by time. On
-// Kubernetes, on an older server, or for a user who may only read the logs of named pods,
+// Kubernetes, or for a user who may only read the logs of named pods,
 // it reads existing pods, and says so in a note. Lines and notes are untrusted text.
 func SearchLogs(ctx context.Context, c *client.Client, q api.LogQuery) (api.LogResult, error) {
 	pattern, err := q.CompilePattern()

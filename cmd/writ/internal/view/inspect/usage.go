@@ -121,9 +121,7 @@ func buildUsage(s access.State, reports []api.AccessReport, unanswered map[strin
 		if r.Incomplete != "" {
 			u.Unanswered[r.Node] = r.Incomplete
 		}
-		if r.Since.IsZero() {
-			u.Unanswered[r.Node] = "its agent does not count by Dependency; upgrade it"
-		} else if r.Since.After(u.Since) {
+		if r.Since.After(u.Since) {
 			u.Since = r.Since
 		}
 	}

@@ -55,7 +55,6 @@ func TestUnusedNeedsEveryNode(t *testing.T) {
 		"no nodes":       {nil, nil, "unknown"},
 		"a node is down": {[]api.AccessReport{current}, map[string]string{"n2": "timeout"}, "unknown"},
 		"full counters":  {[]api.AccessReport{{Since: current.Since, Incomplete: "full"}}, map[string]string{}, "unknown"},
-		"an older agent": {[]api.AccessReport{current, {Node: "n2"}}, map[string]string{}, "unknown"},
 	} {
 		if got := buildUsage(newSharedInstance(t), c.reports, c.unanswered).Dependencies[0].State; got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)

@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -93,7 +92,7 @@ func askLeader(ctx context.Context, c *client.Client, servers health.ServerStatu
 
 	text, err := c.CheckHealth(ctx)
 	if err != nil {
-		return report, explainMissingRoute(err)
+		return report, err
 	}
 
 	err = json.Unmarshal(text, &report)
@@ -106,7 +105,7 @@ func newReader(c *client.Client, refusal error) health.Reader {
 		Client: c,
 		ReadAgents: func(ctx context.Context) ([]api.NodeHealth, error) {
 			agents, err := c.NodeHealth(ctx)
-			return agents, explainMissingRoute(err)
+			return agents, err
 		},
 		ReadRouteErrors: func(context.Context) ([]health.RouteErrors, error) { return nil, refusal },
 		ReadAlerts: func(ctx context.Context) ([]api.Alert, error) {
@@ -114,14 +113,7 @@ func newReader(c *client.Client, refusal error) health.Reader {
 			if err == nil && apierrors.IsForbidden(refusal) { // the list has only the caller's namespaces
 				err = refusal
 			}
-			return alerts, explainMissingRoute(err)
+			return alerts, err
 		},
 	}
-}
-
-func explainMissingRoute(err error) error {
-	if apierrors.IsNotFound(err) {
-		return errors.New("the leader runs an older release; upgrade the servers")
-	}
-	return err
 }
