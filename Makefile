@@ -1,13 +1,16 @@
 # Writ's developer commands. .ci/run lists those that CI runs.
 #
-# All but race, dist and windows use Go's default flags, like `go run`, so that they share
-# one build cache. Another flag (-trimpath, CGO_ENABLED=0) recompiles the whole tree.
+# All but race, dist and windows use the same flags, so that they share one build
+# cache. Another flag (-trimpath, CGO_ENABLED=0) recompiles the whole tree.
 
 GO       ?= go
 BIN      := $(CURDIR)/bin
 PACKAGES ?= ./...
 SYSTEMTEST := ./cmd/writ/internal/systemtest
-export GOFLAGS := -buildvcs=false $(GOFLAGS)
+
+# Writ never loads kustomize's Go plugins. Their loader keeps the linker from dropping unused code.
+TAGS := kustomize_disable_go_plugin_support
+export GOFLAGS := -buildvcs=false -tags=$(TAGS) $(GOFLAGS)
 
 # With fewer collections, compiling, linking and linting take less CPU time. Benchmarks keep the default.
 ifeq ($(filter bench% up,$(MAKECMDGOALS)),)
@@ -179,7 +182,7 @@ soak: ## Run the fault tests with 1,000 faults.
 RACE ?= ./cluster/store/... ./cluster/consensus/... ./cluster/registry ./cluster/apiserver ./cluster/controller ./cluster/controllers/... ./apply/gitsync ./nodeagent
 .PHONY: race
 race: kubectl ## Test the control plane, sync and the agent with the race detector (needs gcc).
-	WRIT_SUITES=quick,slow,system,race $(GO) test -race -tags clientset -vet=off -timeout 20m $(RACE)
+	WRIT_SUITES=quick,slow,system,race $(GO) test -race -tags $(TAGS),clientset -vet=off -timeout 20m $(RACE)
 
 FUZZTIME ?= 5s
 .PHONY: fuzz
@@ -195,10 +198,10 @@ docs: ## Regenerate the references of the manual.
 lint: ## gofmt, go vet, go fix, staticcheck, and the versions of shared modules.
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); echo "gofmt: the files above are not formatted"; exit 1; }
 	.ci/modules.sh
-	$(GO) vet -tags clientset $(PACKAGES)
-	$(GO) fix -diff -tags clientset $(PACKAGES)
+	$(GO) vet -tags $(TAGS),clientset $(PACKAGES)
+	$(GO) fix -diff -tags $(TAGS),clientset $(PACKAGES)
 	cd .ci/tools && $(GO) vet ./... && $(GO) tool staticcheck ./... && $(GO) test ./testreport
-	$(GO) tool -modfile=.ci/tools/go.mod staticcheck -tags clientset $(PACKAGES)
+	$(GO) tool -modfile=.ci/tools/go.mod staticcheck -tags $(TAGS),clientset $(PACKAGES)
 
 TOOLS := $(BIN)/tools/bin
 $(TOOLS)/helm:

@@ -21,6 +21,8 @@ const (
 	quickSuite = "quick"
 	// taggedSuite holds the files with the build tag of that name.
 	taggedSuite = "clientset"
+	// productTag is that of the Makefile, which the flag for taggedSuite would replace.
+	productTag = "kustomize_disable_go_plugin_support"
 )
 
 var (

@@ -34,7 +34,7 @@ func selectTests(tests []testFunction, suites []string, pattern string) ([]strin
 
 	var flags []string
 	if slices.Contains(suites, taggedSuite) {
-		flags = append(flags, "-tags="+taggedSuite)
+		flags = append(flags, "-tags="+taggedSuite+","+productTag)
 	}
 
 	// Quick tests do not skip themselves, so a run without them must name the other tests.
