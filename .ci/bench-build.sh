@@ -35,7 +35,7 @@ for name; do
 
 	# This downloads the modules, which is not part of the build's time.
 	go list -deps ./cmd/writ >/dev/null
-	measure "$commit" build go build -o /dev/null ./cmd/writ
+	measure "$commit" build make build
 	measure "$commit" test make test
 done
 

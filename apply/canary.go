@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/apply/internal/canary"
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -110,7 +111,7 @@ func (c Canary) Describe(target Target) string {
 		workloads = append(workloads, k.String())
 	}
 	if len(workloads) > 0 {
-		checks = append(checks, "alerts of "+some(workloads))
+		checks = append(checks, "alerts of "+display.ListSome(workloads))
 	}
 	if c.MetricsDeferred && !c.Scraped {
 		checks = append(checks, "but not the metrics of the new pods")

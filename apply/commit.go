@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/request"
@@ -70,7 +71,7 @@ func Apply(ctx context.Context, c api.Client, p *Plan, o CommitOptions) (*Result
 	hooks, post := cmp.Or(o.Hooks, &HookOptions{}), p.ListHooks(phase)
 	r := NewRun(c, p, RunOptions{CommitOptions: o, Timeout: hooks.Timeout, Progress: hooks.Progress})
 	r.pruneAtOnce = phase != PhasePostDelete // delete hooks need what is deferred
-	if err := r.ExecuteThrough(ctx, PhaseApply); err != nil || hooks.DeferPost || len(post) == 0 && r.pruneAtOnce {
+	if err := r.ExecuteThrough(ctx, PhaseApply); err != nil || len(post) == 0 && r.pruneAtOnce {
 		return r.Result, err
 	}
 	if err := r.ExecuteThrough(ctx, PhaseWait); err != nil && len(post) == 0 {
@@ -256,7 +257,7 @@ func (cm *commit) checkBystanders(ctx context.Context) error {
 	stale := &StaleError{}
 	for _, it := range cm.proof {
 		if objects := foreign[it]; len(objects) > 0 {
-			stale.Moved = append(stale.Moved, Moved{Key: it.Key, What: "would take " + some(objects) + " with it, created"})
+			stale.Moved = append(stale.Moved, Moved{Key: it.Key, What: "would take " + display.ListSome(objects) + " with it, created"})
 		}
 	}
 	return stale

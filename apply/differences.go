@@ -50,7 +50,7 @@ func (p *Plan) ListChanges() []string {
 		}
 		line := fmt.Sprintf("%s %s", o.Action, o.Key)
 		if len(paths) > 0 {
-			line += ": " + some(slices.Compact(paths))
+			line += ": " + display.ListSome(slices.Compact(paths))
 		}
 		if o.Action == Create {
 			created = append(created, display.Escape(line))

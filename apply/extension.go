@@ -6,7 +6,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/writ-dev/writ/apply/internal/serving"
+	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -29,7 +29,7 @@ type Extension struct {
 }
 
 // SelectorBridge makes a selector match both the old and the new pods of a workload.
-type SelectorBridge = serving.Bridge
+type SelectorBridge = order.Bridge
 
 func (e Extension) describe() string {
 	switch {

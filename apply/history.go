@@ -164,12 +164,11 @@ func ListUnpruned(ctx context.Context, c api.Client, namespace, release string) 
 	if err != nil || stored.IsZero() {
 		return nil, err
 	}
-	decoded, err := api.Decode[api.Release](stored)
+	holder, err := record.NewHolder(stored)
 	if err != nil {
 		return nil, err
 	}
 
-	holder := record.Holder{Object: stored, Spec: decoded.Spec}
 	if err := holder.LoadPrevious(ctx, c); err != nil {
 		return nil, err
 	}

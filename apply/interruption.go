@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -58,7 +59,7 @@ func (i Interruption) DescribeDependents() string {
 	var parts []string
 	for _, names := range [][]string{i.Hosts, formatKeys(i.Workloads)} {
 		if len(names) > 0 {
-			parts = append(parts, some(names))
+			parts = append(parts, display.ListSome(names))
 		}
 	}
 	return strings.Join(parts, "; ")

@@ -100,7 +100,7 @@ func (j *journal) amend(ctx context.Context, current *record.Release, spec api.R
 		Objects: objects, Record: rec, resumeHint: p.formatResumeHint(),
 	})
 	if err == nil {
-		j.isAhead = spec.PendingHooks == record.PendingRevision
+		j.isAhead = spec.PendingHooks == api.PendingRevision
 	}
 	return result, err
 }
@@ -111,7 +111,7 @@ func (j *journal) buildAhead(current *record.Release, step string, objects []Obj
 	if len(objects) > 0 || spec.Journal.Step == "" {
 		spec.Journal.Step = step
 	}
-	spec.PendingHooks = record.PendingRevision // older clients read only this
+	spec.PendingHooks = api.PendingRevision // older clients read only this
 	spec.Journal.Rollback = j.plan.Rollback
 	spec.Journal.By = j.next.AppliedBy
 	spec.Installing = j.next.Installing
@@ -176,7 +176,7 @@ func (j *journal) commitRevision(ctx context.Context, rest Plan) (result *Result
 		return nil, err
 	}
 	j.revision = j.next.Revision
-	j.isAhead = j.next.PendingHooks == record.PendingRevision // a repair leaves it so
+	j.isAhead = j.next.PendingHooks == api.PendingRevision // a repair leaves it so
 	return result, nil
 }
 

@@ -60,13 +60,9 @@ func (j *journal) confirmRelease(ctx context.Context) error {
 		return err
 	}
 
-	current := &record.Holder{Object: stored}
-	if !stored.IsZero() {
-		decoded, err := api.Decode[api.Release](stored)
-		if err != nil {
-			return err
-		}
-		current.Spec = decoded.Spec
+	current, err := record.NewHolder(stored)
+	if err != nil {
+		return err
 	}
 	return j.checkSuperseded(current)
 }
@@ -136,7 +132,7 @@ func (j *journal) hasOtherApplyBegun(current *record.Holder) bool {
 		return false // the Run's only commit has left the record as an earlier apply wrote it
 	}
 
-	isAhead := current.Spec.PendingHooks == record.PendingRevision
+	isAhead := current.Spec.PendingHooks == api.PendingRevision
 	isRollingBack := current.Spec.Journal.Rollback > 0
 	if !j.transactions[current.Spec.Transaction] && (isAhead || isRollingBack) {
 		return true

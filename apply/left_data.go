@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/apply/internal/custody"
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
@@ -42,7 +43,7 @@ func compareData(before, after []object.Object, next *render.Bundle) (left []Lef
 			moves = append(moves, fmt.Sprintf("Dependency %s uses %s", use.Dependency.Name, use.Store))
 		}
 		left = append(left, LeftData{
-			Store: d.Store.String(), Key: d.Store.Key(), Source: d.Store.Source, Why: some(moves) + " instead", Hint: adviseOnMove(d, next),
+			Store: d.Store.String(), Key: d.Store.Key(), Source: d.Store.Source, Why: display.ListSome(moves) + " instead", Hint: adviseOnMove(d, next),
 		})
 	}
 

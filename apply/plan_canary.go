@@ -9,6 +9,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/canary"
 	"github.com/writ-dev/writ/apply/internal/canaryplan"
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -61,7 +62,7 @@ func (p *planner) describeHolds(ctx context.Context) (err error) {
 		if it.hold.EndsCanary {
 			it.Why = "the pods of its canary are removed, and the old pods stay"
 		} else if len(it.hold.UnlistedPaths) > 0 {
-			it.Why = "its pods are replaced; its canary has already changed " + some(it.hold.UnlistedPaths)
+			it.Why = "its pods are replaced; its canary has already changed " + display.ListSome(it.hold.UnlistedPaths)
 		}
 
 		if it.hold.ChangedPath != "" && !it.declaresCanary() && p.options.Rollback == 0 {

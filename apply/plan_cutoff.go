@@ -9,6 +9,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/apply/internal/cutoff"
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
@@ -180,7 +181,7 @@ func (r *accessReader) describeUnreadCallers(namespace string, kinds []api.Kind)
 	}
 
 	if len(unread) > 0 {
-		warnings = append(warnings, fmt.Sprintf("you may not list %s in %s, so the callers that these objects name are unknown", some(unread), namespace))
+		warnings = append(warnings, fmt.Sprintf("you may not list %s in %s, so the callers that these objects name are unknown", display.ListSome(unread), namespace))
 	}
 	if !r.canList(api.NetworkPolicy, "") {
 		warnings = append(warnings, fmt.Sprintf("you may not list other namespaces, so their routes, monitors and Dependencies that lead to %s are unknown", namespace))

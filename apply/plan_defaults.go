@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
@@ -18,7 +19,9 @@ import (
 // defaultsDueError names the workloads for which the plan must be computed again.
 type defaultsDueError []object.Key
 
-func (e defaultsDueError) Error() string { return "new defaults are due for " + some(formatKeys(e)) }
+func (e defaultsDueError) Error() string {
+	return "new defaults are due for " + display.ListSome(formatKeys(e))
+}
 
 // withholdDefaults gives an existing workload the defaults of its previous version.
 func (p *planner) withholdDefaults(it *item, d render.Document) error {

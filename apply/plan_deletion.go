@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/holding"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/order"
@@ -147,7 +148,7 @@ func (p *planner) deferOperators() {
 	for _, it := range p.items {
 		if it.Action == Delete && !it.Finalizing && it.successor == nil && (deletesWorkload || hasKind(it.Key, api.Namespace) || hasKind(it.Key, api.Definition)) {
 			if waits = true; !it.Deferred {
-				it.Deferred, it.Why = true, it.Why+"; deleted after "+some(first)
+				it.Deferred, it.Why = true, it.Why+"; deleted after "+display.ListSome(first)
 			}
 		}
 	}

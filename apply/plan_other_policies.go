@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
@@ -30,7 +31,7 @@ func (p *planner) describeOtherPolicies(ctx context.Context, c *accessComparison
 	}
 
 	if kept := c.listKeptPolicies(change.closed); len(kept) > 0 {
-		warnings = append(warnings, fmt.Sprintf("what NetworkPolicy %s allows stays open, even if it is undeclared", some(kept)))
+		warnings = append(warnings, fmt.Sprintf("what NetworkPolicy %s allows stays open, even if it is undeclared", display.ListSome(kept)))
 	}
 	return warnings, nil
 }
@@ -95,11 +96,11 @@ func describePluginPolicies(ctx context.Context, c api.Client, served []api.Kind
 
 	if len(found) > 0 {
 		slices.Sort(found)
-		notes = append(notes, "policies of other kinds are not evaluated, and may deny or allow more connections: "+some(found))
+		notes = append(notes, "policies of other kinds are not evaluated, and may deny or allow more connections: "+display.ListSome(found))
 	}
 	if len(unread) > 0 {
 		slices.Sort(unread)
-		notes = append(notes, some(unread)+" could not be listed, so it is unknown whether such policies deny or allow more connections")
+		notes = append(notes, display.ListSome(unread)+" could not be listed, so it is unknown whether such policies deny or allow more connections")
 	}
 	return notes
 }

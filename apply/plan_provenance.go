@@ -7,6 +7,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/record"
@@ -125,7 +126,7 @@ func (p *planner) verifyByMarks(ctx context.Context, changes []*item) error {
 		return err
 	}
 	if len(unmarked) > 0 {
-		p.warnings = append(p.warnings, fmt.Sprintf("the documents of %s cannot be verified, because an earlier version of Writ applied them; review these changes", some(unmarked)))
+		p.warnings = append(p.warnings, fmt.Sprintf("the documents of %s cannot be verified, because an earlier version of Writ applied them; review these changes", display.ListSome(unmarked)))
 	}
 	return refused.Err()
 }

@@ -177,13 +177,10 @@ func (p *planner) keepNonEmpty(ctx context.Context) error {
 			until, in = "while its kind is used", ""
 		}
 		it.Deferred = false
-		it.Action, it.Why = Keep, "is kept "+until+": "+some(objects)+in+" would be deleted too"
+		it.Action, it.Why = Keep, "is kept "+until+": "+display.ListSome(objects)+in+" would be deleted too"
 		if p.options.Forget { // then nobody looks again
-			it.Why = "stays: " + some(objects) + in + " would be deleted too; to remove both: kubectl delete " + it.kind.Resource + " " + it.Key.Name
+			it.Why = "stays: " + display.ListSome(objects) + in + " would be deleted too; to remove both: kubectl delete " + it.kind.Resource + " " + it.Key.Name
 		}
 	}
 	return err
 }
-
-// some names the first of many.
-func some(names []string) string { return display.ListSome(names) }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/record"
@@ -182,7 +183,7 @@ func (p *planner) warnOfRemaining(rename *Rename) {
 	}
 
 	command := formatCommand("delete", Options{Release: rename.From, Namespace: p.options.Namespace, Target: p.options.Target}, flags...)
-	p.warnings = append(p.warnings, fmt.Sprintf("release %s still holds %s; after the apply, %s removes it with these objects", p.renamed.Name(), some(names), command))
+	p.warnings = append(p.warnings, fmt.Sprintf("release %s still holds %s; after the apply, %s removes it with these objects", p.renamed.Name(), display.ListSome(names), command))
 }
 
 func (p *Plan) printRename(out *printer) {

@@ -10,6 +10,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/apply/internal/risk"
@@ -105,7 +106,7 @@ func checkStorageUnused(ctx context.Context, c api.Client, items []*item) error 
 		if len(users) > 0 {
 			errs = append(errs, diag.Diagnostic{
 				Code: "REPLACE", Pos: it.Pos, Object: it.Key.String(),
-				Message: fmt.Sprintf("%s, and it cannot be replaced while %s uses it", it.Why, some(users)),
+				Message: fmt.Sprintf("%s, and it cannot be replaced while %s uses it", it.Why, display.ListSome(users)),
 				Hint:    "undo the change, or first remove what uses it; then " + protect.DescribeDataLoss(it.Key),
 			})
 		}

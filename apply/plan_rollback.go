@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/workload"
 	"github.com/writ-dev/writ/apply/secret"
@@ -30,7 +31,7 @@ func (p *planner) skipLostSecrets() {
 		if len(lost) == 0 {
 			return ""
 		}
-		return "the value of " + some(lost) + " cannot be restored, because history keeps no Secret values; pods that need it will not start until you apply that revision's sources [APPLY005]"
+		return "the value of " + display.ListSome(lost) + " cannot be restored, because history keeps no Secret values; pods that need it will not start until you apply that revision's sources [APPLY005]"
 	})
 }
 

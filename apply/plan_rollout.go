@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	resourcehelpers "k8s.io/component-helpers/resource"
 
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/workload"
@@ -166,7 +167,7 @@ func (p *planner) readers() {
 		}
 		if len(names) > 0 {
 			p.warnings = append(p.warnings, fmt.Sprintf("%s provides environment variables to %s: running pods keep the old values until they restart; "+
-				"run 'kubectl rollout restart' after the apply, or rename the %s with each change", source.Key, some(names), source.Key.Kind))
+				"run 'kubectl rollout restart' after the apply, or rename the %s with each change", source.Key, display.ListSome(names), source.Key.Kind))
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -233,26 +234,19 @@ func (p *Plan) printRollouts(out *printer) {
 		case r.Starts > 0 && r.Stops > 0 && r.Provisioned:
 			text = "the provisioned instance restarts, because " + r.Path + " changes"
 		case r.Rebound:
-			text = fmt.Sprintf("replaces %s with %d, because the variables of its Dependencies change", formatPodCount(r.Stops), r.Starts)
+			text = fmt.Sprintf("replaces %s with %d, because the variables of its Dependencies change", phrase.Count(r.Stops, "pod"), r.Starts)
 		case r.Starts > 0 && r.Stops > 0:
-			text = fmt.Sprintf("replaces %s with %d, because %s changes%s", formatPodCount(r.Stops), r.Starts, r.Path, at(r.Pos))
+			text = fmt.Sprintf("replaces %s with %d, because %s changes%s", phrase.Count(r.Stops, "pod"), r.Starts, r.Path, at(r.Pos))
 		case r.Starts > 0:
-			text = "starts " + formatPodCount(r.Starts)
+			text = "starts " + phrase.Count(r.Starts, "pod")
 		default:
-			text = "stops " + formatPodCount(r.Stops)
+			text = "stops " + phrase.Count(r.Stops, "pod")
 		}
 		out.line("", "    %s: %s", r.Key, text)
 	}
 	for _, c := range p.Capacity {
 		out.line("", "    %s requests: %s -> %s", c.Resource, c.Before, c.After)
 	}
-}
-
-func formatPodCount(n int64) string {
-	if n == 1 {
-		return "1 pod"
-	}
-	return fmt.Sprintf("%d pods", n)
 }
 
 // maxRollouts is how many workloads are listed.
@@ -282,7 +276,7 @@ func (out *printer) object(o ObjectPlan, more []string) {
 	}
 	out.line(colour, "  %s %s%s%s", mark, o.Key, why, at(o.Pos))
 	if len(more) > 0 {
-		out.line("", "    the same in %d more: %s", len(more), some(more))
+		out.line("", "    the same in %d more: %s", len(more), display.ListSome(more))
 	}
 	for _, c := range o.alignChanges() {
 		// What a controller noted on the old object goes with it, as its status does.
@@ -341,23 +335,18 @@ func (p *Plan) printDrift(out *printer) {
 		case Edited:
 			out.printChange(yellow, "  ~ "+d.Key.String()+" ", diff.Change{Path: d.Path, Old: d.Applied, New: d.Live}, by)
 		case DefaultedField:
-			out.line("", "    %s %s: %s, by default", d.Key, d.Path, valueText(d.Live))
+			out.line("", "    %s %s: %s, by default", d.Key, d.Path, display.FormatValue(d.Live))
 		}
 	}
 }
 
 // cascadeText names the first objects and counts the rest.
 func cascadeText(keys []object.Key) string {
-	const most = 8
 	var names []string
-	for i, k := range keys {
-		if i == most {
-			names = append(names, fmt.Sprintf("and %d more", len(keys)-most))
-			break
-		}
+	for _, k := range keys {
 		names = append(names, k.String())
 	}
-	return strings.Join(names, ", ")
+	return phrase.JoinFirst(names, 8)
 }
 
 // objectWarning splits a warning that starts with an object's key.
@@ -378,7 +367,7 @@ func groupWarnings(warnings []string) (lines []string) {
 		if m := objectWarning.FindStringSubmatch(warning); m != nil {
 			if g := groups[m[2]]; g != nil {
 				g.objects = append(g.objects, m[1])
-				lines[g.line] = fmt.Sprintf("each of %d objects (%s)%s", len(g.objects), some(g.objects), m[2])
+				lines[g.line] = fmt.Sprintf("each of %d objects (%s)%s", len(g.objects), display.ListSome(g.objects), m[2])
 				continue
 			}
 			groups[m[2]] = &group{len(lines), []string{m[1]}}

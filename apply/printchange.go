@@ -89,17 +89,14 @@ var diffColours = map[byte]string{'+': green, '-': red}
 func changeText(c diff.Change) string {
 	switch {
 	case c.Old == nil && strings.HasSuffix(c.Path, "]") && !strings.HasSuffix(c.Path, `"]`):
-		return "added " + valueText(c.New)
+		return "added " + display.FormatValue(c.New)
 	case c.Old == nil:
-		return "set to " + valueText(c.New)
+		return "set to " + display.FormatValue(c.New)
 	case c.New == nil:
-		return "removed, was " + valueText(c.Old)
+		return "removed, was " + display.FormatValue(c.Old)
 	}
 	return strings.Join(display.Contrast("", c.Old, c.New), " -> ")
 }
-
-// valueText formats a single value. Use display.Contrast for versions of one.
-func valueText(v any) string { return display.FormatValue(v) }
 
 // formatValues returns both sides of a conflict, reduced to where they differ.
 func (c Conflict) formatValues() (live, wanted string) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/protect"
@@ -197,7 +198,7 @@ func describeLoss(live, doc object.Object) string {
 	if len(lost) == 0 {
 		return ""
 	}
-	return "the data under " + some(lost) + " is lost"
+	return "the data under " + display.ListSome(lost) + " is lost"
 }
 
 // listInterruptions also returns the replacements that skip a canary.

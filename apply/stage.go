@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -183,7 +184,7 @@ func (p *Plan) describeStage(s Stage) string {
 		s.AwaitsOldPods = false
 		return p.describeStage(s) + ", and for the old pods to end"
 	case s.Phase == PhaseWave && len(s.Awaited) > 0 && len(s.Awaited) <= maxNamedAwaited:
-		return fmt.Sprintf("wave %d, then wait for %s", s.Weight, some(formatKeys(s.Awaited)))
+		return fmt.Sprintf("wave %d, then wait for %s", s.Weight, display.ListSome(formatKeys(s.Awaited)))
 	case s.Phase == PhaseWave:
 		return fmt.Sprintf("wave %d, then wait until it is ready", s.Weight)
 	case s.Phase == PhaseCanary:

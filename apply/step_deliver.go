@@ -19,6 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -162,7 +163,7 @@ func (r *Run) refreshPods(ctx context.Context, configs map[string]map[string]*co
 		}
 	}
 	for _, k := range slices.SortedFunc(maps.Keys(lacking), compareKeys) {
-		pending = append(pending, Progress{Key: k, Status: converge.Status{State: converge.Moving, Message: "the new files have yet to reach " + some(lacking[k])}})
+		pending = append(pending, Progress{Key: k, Status: converge.Status{State: converge.Moving, Message: "the new files have yet to reach " + display.ListSome(lacking[k])}})
 	}
 	return pending, nil
 }

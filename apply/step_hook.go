@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/request"
@@ -24,9 +25,6 @@ type HookOptions struct {
 	// Progress, if set, is called when a status changes, and before a failed hook is
 	// deleted.
 	Progress func(Progress)
-	// DeferPost makes [Apply] return after the commit. The caller must then call
-	// [RunPostHooks]. A [Run] ignores it.
-	DeferPost bool
 	// NoRetry reports a hook that has failed for the same documents instead of
 	// running it again, as long as its object exists.
 	NoRetry bool
@@ -190,7 +188,7 @@ func (h *hookStep) buildError(cause error) error {
 		cause = fmt.Errorf("not started, because what it depends on is not ready: %w", cause)
 	}
 	return &HookError{
-		Phase: h.phase, Key: h.Key, Pos: h.Pos, Err: cause, changed: some(h.Plan.listPreparedUpdates()),
+		Phase: h.phase, Key: h.Key, Pos: h.Pos, Err: cause, changed: display.ListSome(h.Plan.listPreparedUpdates()),
 		target: h.Plan.Target, resumeHint: h.Plan.formatResumeHint(), hasRolloutPolicies: h.addsRolloutPolicies(),
 	}
 }

@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -64,7 +65,7 @@ func (s *learnStep) advance(ctx context.Context) (status, error) {
 func (s *learnStep) awaitFiles(lacking []string) status {
 	cause := &LoginError{Pending: true, Problems: diag.List{{
 		Code: api.CodeBinding, Object: s.Secret.String(), Hint: "check the node of that pod, and apply again",
-		Message: "its new credentials have not reached pod " + some(lacking) + "; consumers keep their old credentials",
+		Message: "its new credentials have not reached pod " + display.ListSome(lacking) + "; consumers keep their old credentials",
 	}}}
 	if time.Since(s.begun) > 2*kubeletDelay {
 		return fail(cause)

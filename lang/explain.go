@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -105,11 +106,11 @@ func (s *Step) Show(v Value) {
 	}
 	switch v.Kind {
 	case List:
-		s.Text = Count(len(v.Items), "element")
+		s.Text = phrase.Count(len(v.Items), "element")
 	case Object:
-		s.Text = Count(len(v.Fields), "field")
+		s.Text = phrase.Count(len(v.Fields), "field")
 	default:
-		s.Text = Count(len(v.Text), "byte")
+		s.Text = phrase.Count(len(v.Text), "byte")
 	}
 }
 
@@ -127,14 +128,6 @@ func oneLine(text string) string {
 		cut--
 	}
 	return text[:cut] + "…"
-}
-
-// Count is a number of things: "1 document", "2 documents".
-func Count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return strconv.Itoa(n) + " " + noun
 }
 
 // Located is the explanation of one who knows no more than where the parts of v

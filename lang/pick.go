@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/writ-dev/writ/internal/pathexpr"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -39,10 +39,7 @@ func (v Value) contents() string {
 		if len(names) == 0 {
 			return "has no fields"
 		}
-		if more := len(names) - maxListed; more > 0 {
-			names = append(names[:maxListed], fmt.Sprintf("and %d more", more))
-		}
-		return "has " + strings.Join(names, ", ")
+		return "has " + phrase.JoinFirst(names, maxListed)
 	case List:
 		return fmt.Sprintf("is a list of %d", len(v.Items))
 	}
@@ -53,11 +50,7 @@ func (v Value) contents() string {
 // begin as it does first.
 func Instead(names []string, wrong string) string {
 	names = slices.SortedStableFunc(slices.Values(names), func(a, b string) int { return cmp.Compare(alike(b, wrong), alike(a, wrong)) })
-	const most = 5
-	if more := len(names) - most; more > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), more)
-	}
-	return strings.Join(names, ", ")
+	return phrase.JoinFirst(names, 5)
 }
 
 // alike is how many bytes two names have in common at the beginning.

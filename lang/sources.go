@@ -13,6 +13,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -47,8 +48,7 @@ func Sources(fsys fs.FS, root string, extensions []string) ([]string, error) {
 		return nil, fmt.Errorf("find sources: %w", err)
 	}
 	if len(names) == 0 {
-		last := len(extensions) - 1
-		return nil, diag.List{{Pos: diag.Position{File: root}, Message: "no sources", Hint: "name a directory with " + strings.Join(extensions[:last], ", ") + " or " + extensions[last] + " files"}}
+		return nil, diag.List{{Pos: diag.Position{File: root}, Message: "no sources", Hint: "name a directory with " + phrase.JoinOr(extensions) + " files"}}
 	}
 	return names, nil
 }

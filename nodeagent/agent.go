@@ -96,9 +96,6 @@ type Options struct {
 	DNSServer netip.AddrPort
 	// MaxPods is what the node offers; 110 when 0.
 	MaxPods int
-	// StopGrace bounds how long a pod may take to stop when Run's context
-	// ends. When 0 it is 30 s for a pod with a claim and 2 s for others.
-	StopGrace time.Duration
 	// KeepPods leaves pods running when the context of Run ends, for the next
 	// agent to adopt. It has no effect unless Runtime is a runtime.Durable.
 	// If the program calls Init, DNS, egress and published ports keep working too.

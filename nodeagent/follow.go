@@ -28,22 +28,21 @@ const (
 // was cut off does not replay access that has been revoked since.
 func (a *agent) follow(ctx context.Context, k api.Kind, o api.ListOptions, s sink) error {
 	var revision uint64
-	pause := minPause
+	pause := sleep.NewBackoff(minPause, maxPause)
 	for ctx.Err() == nil {
 		reached, err := a.followOnce(ctx, k, o, s, revision)
 		if ctx.Err() != nil {
 			break
 		}
 		if err == nil && reached > revision {
-			pause = minPause
+			pause.Reset()
 		}
 		if err != nil {
 			reached = 0
-			a.log.Warn("restart watch", "kind", k.Kind, "error", err.Error(), "pause", pause.String())
+			a.log.Warn("restart watch", "kind", k.Kind, "error", err.Error())
 		}
 		revision = reached
-		sleep.For(ctx, pause)
-		pause = min(2*pause, maxPause)
+		pause.Wait(ctx)
 	}
 	return ctx.Err()
 }

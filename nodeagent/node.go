@@ -81,7 +81,7 @@ func (n *node) listAddresses() []corev1.NodeAddress {
 
 // register creates or updates the Node, and tries until it is there.
 func (n *node) register(ctx context.Context) error {
-	pause := minPause
+	pause := sleep.NewBackoff(minPause, maxPause)
 	for {
 		err := n.put(ctx)
 		if err == nil {
@@ -97,9 +97,8 @@ func (n *node) register(ctx context.Context) error {
 		case apierrors.IsForbidden(err) || apierrors.IsUnauthorized(err) || apierrors.IsInvalid(err):
 			return fmt.Errorf("register node: %w", err)
 		}
-		n.log.Warn("register node", "error", err.Error(), "pause", pause.String())
-		sleep.For(ctx, pause)
-		pause = min(2*pause, maxPause)
+		n.log.Warn("register node", "error", err.Error())
+		pause.Wait(ctx)
 	}
 }
 

@@ -175,7 +175,7 @@ func (s *podSet) open(h *hostedPod, p *corev1.Pod) {
 		return
 	}
 	s.a.registerLogs(s.ctx, p) // before it starts: a short-lived pod may be deleted at once
-	pause := minPause
+	pause := sleep.NewBackoff(minPause, maxPause)
 	for {
 		err := s.a.grants.await(s.ctx, revision)
 		if err == nil {
@@ -189,8 +189,7 @@ func (s *podSet) open(h *hostedPod, p *corev1.Pod) {
 			return
 		}
 		s.a.log.Warn("get grants of pod", "pod", p.Namespace+"/"+p.Name, "error", err.Error())
-		sleep.For(s.ctx, pause)
-		pause = min(2*pause, maxPause)
+		pause.Wait(s.ctx)
 	}
 }
 
@@ -261,7 +260,7 @@ func (s *podSet) host(p *corev1.Pod, verdict rejection) *hostedPod {
 		Event: func(kind, reason, message string) {
 			a.events.pod(p, event{kind: kind, reason: reason, message: message})
 		},
-		StopGrace: a.o.StopGrace, Keep: func() bool { return a.keepsPods(ctx) }, Logger: a.log,
+		Keep: func() bool { return a.keepsPods(ctx) }, Logger: a.log,
 	})
 	s.pods[uid] = h
 	s.workers.Go(func() { s.work(ctx, h) })

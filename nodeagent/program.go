@@ -92,7 +92,7 @@ func (p *programmer) isUndeclared(l serviceLookup) bool {
 // run programs whenever something has changed, until ctx ends. After an error
 // it tries again, from the whole.
 func (p *programmer) run(ctx context.Context) error {
-	pause := minPause
+	pause := sleep.NewBackoff(minPause, maxPause)
 	for {
 		select {
 		case <-p.wake:
@@ -100,13 +100,12 @@ func (p *programmer) run(ctx context.Context) error {
 			return ctx.Err()
 		}
 		if err := p.once(); err != nil {
-			p.a.log.Error("program network", "error", err.Error(), "pause", pause.String())
-			sleep.For(ctx, pause)
-			pause = min(2*pause, maxPause)
+			p.a.log.Error("program network", "error", err.Error())
+			pause.Wait(ctx)
 			p.poke()
 			continue
 		}
-		pause = minPause
+		pause.Reset()
 	}
 }
 

@@ -65,7 +65,7 @@ func (a *agent) stopPodsAfter(ctx, request context.Context) {
 	case apierrors.IsUnauthorized(context.Cause(request)):
 		return // The pods of a revoked node have been replaced, and stop all at once.
 	default:
-		s.timeout = max(a.o.StopGrace, LongestStopGrace) + orderingTime
+		s.timeout = LongestStopGrace + orderingTime
 	}
 	s.run(ctx)
 }

@@ -87,7 +87,7 @@ func (w *statusWriter) abandon() {
 
 // run writes until ctx ends.
 func (w *statusWriter) run(ctx context.Context) {
-	pause := minPause
+	pause := sleep.NewBackoff(minPause, maxPause)
 	for {
 		select {
 		case <-w.wake:
@@ -103,16 +103,15 @@ func (w *statusWriter) run(ctx context.Context) {
 		err := w.write(ctx)
 		switch {
 		case err == nil:
-			pause = minPause
+			pause.Reset()
 		case ctx.Err() != nil:
 			return
 		case apierrors.IsConflict(err):
 			w.refresh(ctx)
 			w.poke()
 		default:
-			w.log.Warn("write pod status", "error", err.Error(), "pause", pause.String())
-			sleep.For(ctx, pause)
-			pause = min(2*pause, maxPause)
+			w.log.Warn("write pod status", "error", err.Error())
+			pause.Wait(ctx)
 			w.poke()
 		}
 	}
@@ -231,7 +230,7 @@ func (w *statusWriter) finish(ctx context.Context) {
 	settled := w.settled
 	w.mu.Unlock()
 	w.poke()
-	pause := minPause
+	pause := sleep.NewBackoff(minPause, maxPause)
 	for ctx.Err() == nil {
 		select {
 		case <-settled:
@@ -250,8 +249,7 @@ func (w *statusWriter) finish(ctx context.Context) {
 		if err == nil || apierrors.IsNotFound(err) || apierrors.IsConflict(err) {
 			return
 		}
-		w.log.Warn("delete stopped pod", "error", err.Error(), "pause", pause.String())
-		sleep.For(ctx, pause)
-		pause = min(2*pause, maxPause)
+		w.log.Warn("delete stopped pod", "error", err.Error())
+		pause.Wait(ctx)
 	}
 }

@@ -1,7 +1,6 @@
 package render
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -35,10 +34,6 @@ type AllOptions struct {
 	Dir string
 	// Evaluators are as in Options. They are used from several goroutines.
 	Evaluators map[Language]lang.Evaluator
-	// Parallel is how many targets are rendered at a time; 0 means three for each
-	// processor: one is evaluated, one is next, and of one the documents are looked
-	// at.
-	Parallel int
 	// Render renders one target, as frontend.Render does. Required.
 	Render func(context.Context, Options) (*Bundle, error)
 	// Progress, when not nil, is called after each target, one call at a time.
@@ -60,7 +55,8 @@ type AllOptions struct {
 // All renders targets and returns their bundles in the same order. What is
 // wrong with any of them is reported for all, once each.
 func All(ctx context.Context, targets []Target, o AllOptions) ([]*Bundle, error) {
-	parallel := cmp.Or(o.Parallel, 3*runtime.GOMAXPROCS(0))
+	// For each processor, one target is evaluated, one waits, and the documents of one are read.
+	parallel := 3 * runtime.GOMAXPROCS(0)
 	hasSecrets := sync.OnceValue(func() bool { return mayHaveSecrets(o.FS) })
 	bundles := make([]*Bundle, len(targets))
 	var mu sync.Mutex

@@ -22,7 +22,7 @@ func findMisspeltNulls(document lang.Value) diag.List {
 	if !ok {
 		return nil
 	}
-	return checkNullNames(document, kind.Fields(), nil)
+	return checkNullNames(document, schema.Fields(kind), nil)
 }
 
 func checkNullNames(v lang.Value, s *structural.Schema, path []lang.Element) (found diag.List) {

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
@@ -553,11 +554,7 @@ func unknown(what, name string, known []string) error {
 	if near := api.Nearest(name, known); near != "" {
 		d.Hint = fmt.Sprintf("did you mean %q?", near)
 	} else if len(known) > 0 {
-		shown := known[:min(len(known), 10)]
-		d.Hint = "available: " + strings.Join(shown, ", ")
-		if len(known) > len(shown) {
-			d.Hint += fmt.Sprintf(" and %d more", len(known)-len(shown))
-		}
+		d.Hint = "available: " + phrase.JoinFirst(known, 10)
 	} else {
 		d.Hint = "the project has none"
 	}

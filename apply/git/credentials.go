@@ -52,21 +52,18 @@ func (w *workshop) ssh(c Credentials) error {
 		"-o", "UserKnownHostsFile=" + w.path("known_hosts"), "-o", "GlobalKnownHostsFile=none", "-o", "UpdateHostKeys=no",
 		"-o", "ForwardAgent=no", "-o", "ClearAllForwardings=yes", "-o", "PermitLocalCommand=no", "-o", "ControlPath=none",
 		"-o", "ConnectTimeout=15", "-o", "ServerAliveInterval=10", "-o", "ServerAliveCountMax=3"}
-	switch {
-	case len(c.SSHKey) > 0:
-		key := c.SSHKey
-		if key[len(key)-1] != '\n' { // ssh takes a key without it for none
-			key = append(key[:len(key):len(key)], '\n')
-		}
-		if err := w.write("identity", key); err != nil {
-			return err
-		}
-		command = append(command, "-o", "IdentitiesOnly=yes", "-o", "IdentityAgent=none", "-i", w.path("identity"))
-	case c.Agent != "":
-		command = append(command, "-o", "IdentityAgent="+c.Agent)
-	default:
+	key := c.SSHKey
+	if len(key) == 0 {
 		return fail(InvalidRemote, "a repository over ssh needs a private key")
 	}
+	if key[len(key)-1] != '\n' { // ssh takes a key without it for none
+		key = append(key[:len(key):len(key)], '\n')
+	}
+	if err := w.write("identity", key); err != nil {
+		return err
+	}
+
+	command = append(command, "-o", "IdentitiesOnly=yes", "-o", "IdentityAgent=none", "-i", w.path("identity"))
 	for i, word := range command {
 		command[i] = quoteForShell(word)
 	}

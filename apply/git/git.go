@@ -69,8 +69,6 @@ type Credentials struct {
 	// SSHKey is a private key without passphrase, KnownHosts the lines of a
 	// known_hosts file, which ssh needs.
 	SSHKey, KnownHosts []byte
-	// Agent is the socket of an ssh agent to use instead of SSHKey.
-	Agent string
 }
 
 // Commit is what a remote's ref was.

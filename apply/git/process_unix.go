@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"syscall"
 	"time"
+
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // ownGroup has the whole family of cmd killed when its time is over: git works
@@ -32,11 +34,9 @@ func lock(ctx context.Context, name string) (unlock func(), err error) {
 			_ = f.Close()
 			return nil, err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, 20*time.Millisecond) {
 			_ = f.Close()
 			return nil, context.Cause(ctx)
-		case <-time.After(20 * time.Millisecond):
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/windows"
+
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // ownGroup leaves cmd as it is: only git itself is killed here.
@@ -28,11 +30,9 @@ func lock(ctx context.Context, name string) (unlock func(), err error) {
 			_ = f.Close()
 			return nil, err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, 20*time.Millisecond) {
 			_ = f.Close()
 			return nil, context.Cause(ctx)
-		case <-time.After(20 * time.Millisecond):
 		}
 	}
 }

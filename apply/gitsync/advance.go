@@ -6,6 +6,7 @@ import (
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 // advance is the job of moving the release to the candidate, as far as dependencies,
@@ -33,7 +34,7 @@ func (p *pass) applyCandidate(ctx context.Context) {
 		p.refused(err)
 		return
 	}
-	p.source.Status.Warnings = bounded(slices.Concat(p.describeUndrivenSchedules(), p.plan.Warnings))
+	p.source.Status.Warnings = phrase.KeepFirst(slices.Concat(p.describeUndrivenSchedules(), p.plan.Warnings), maxLines)
 	defer p.warnOfNodesBehind(ctx)
 
 	// Claiming after the dry run keeps a Source without rights from blocking the owner.
@@ -45,7 +46,7 @@ func (p *pass) applyCandidate(ctx context.Context) {
 	p.changes = p.omitAccepted()
 	isDrift := !p.changes.Empty() && len(p.plan.Stages) == 0 && p.same(&p.source.Status)
 	if isDrift && p.source.Spec.Drift == "report" {
-		p.drift = bounded(p.changes.Differences())
+		p.drift = phrase.KeepFirst(p.changes.Differences(), maxLines)
 		if p.before.Rollout == nil || !p.omitCorrections() {
 			p.applied = true
 			return

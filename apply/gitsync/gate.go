@@ -10,6 +10,7 @@ import (
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 // hold returns what has to be approved before the plan is applied, or nil. An approval
@@ -57,7 +58,7 @@ func (p *pass) hold() *api.SourcePending {
 		return len(others) == 0 || p.isApproved(p.digestReasons(scope, others, uids))
 	}
 	if !slices.ContainsFunc(scopes, isCovered) {
-		return &api.SourcePending{Revision: p.commit.String(), Approval: computeApproval(scopes[0]), Reasons: bounded(reasons), Changes: bounded(listPendingChanges(p.changes))}
+		return &api.SourcePending{Revision: p.commit.String(), Approval: computeApproval(scopes[0]), Reasons: phrase.KeepFirst(reasons, maxLines), Changes: phrase.KeepFirst(listPendingChanges(p.changes), maxLines)}
 	}
 
 	if interrupts {
@@ -138,10 +139,3 @@ func describeDeleteCount(plan *apply.Plan) string {
 
 // maxLines is how many lines of a kind a status holds.
 const maxLines = 20
-
-func bounded(lines []string) []string {
-	if n := len(lines); n > maxLines {
-		return append(lines[:maxLines:maxLines], fmt.Sprintf("and %d more", n-maxLines))
-	}
-	return lines
-}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 const (
@@ -125,7 +126,7 @@ func (p *pass) readCommit(ctx context.Context, r *repository, since time.Time) {
 
 	p.commit = tree.Commit
 	p.signer = tree.signer
-	p.source.Status.SkippedSubmodules = bounded(tree.skipped)
+	p.source.Status.SkippedSubmodules = phrase.KeepFirst(tree.skipped, maxLines)
 	if c := p.memory.newest; c != nil && c.commit == p.commit && c.spec == getSpecVersion(p.source) {
 		p.candidate = c // rendering is hermetic
 		return

@@ -2,7 +2,6 @@ package gitsync
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/writ-dev/writ/apply/internal/notify"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -72,9 +72,8 @@ func (p *pass) formatPlaces() string {
 			places = append(places, place)
 		}
 	}
-	if n := len(places); n > maxPlaces {
-		places = append(places[:maxPlaces], fmt.Sprintf("and %d more", n-maxPlaces))
-	} else if n == 0 {
+	places = phrase.KeepFirst(places, maxPlaces)
+	if len(places) == 0 {
 		return ""
 	}
 	return ": " + strings.Join(places, ", ")

@@ -9,6 +9,7 @@ import (
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/apply/secret"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 // A release stores the documents of its revision, without Secret values. They can complete a
@@ -80,5 +81,5 @@ func (p *pass) listUnknownDrift(ctx context.Context, isStopped bool) (unknown []
 			unknown = append(unknown, k.String()+" (written by the rollout)")
 		}
 	}
-	return bounded(unknown)
+	return phrase.KeepFirst(unknown, maxLines)
 }

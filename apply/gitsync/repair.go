@@ -9,6 +9,7 @@ import (
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -44,12 +45,12 @@ func (p *pass) repairDrift(ctx context.Context) error {
 		return nil
 	}
 
-	p.drift = bounded(plan.Differences())
+	p.drift = phrase.KeepFirst(plan.Differences(), maxLines)
 	if p.source.Spec.Drift == "report" {
 		return nil
 	}
 	if held := reasons(plan, p.source.Spec.Gates); len(held) > 0 {
-		return fmt.Errorf("the correction needs approval as part of a commit's plan: it %s", strings.Join(bounded(held), "; "))
+		return fmt.Errorf("the correction needs approval as part of a commit's plan: it %s", strings.Join(phrase.KeepFirst(held, maxLines), "; "))
 	}
 	if _, err := apply.Apply(ctx, p.client, plan, apply.CommitOptions{Accept: consentTo(plan)}); err != nil {
 		return err

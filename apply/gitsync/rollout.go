@@ -13,6 +13,7 @@ import (
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 // A rollout takes several passes. Each runs the stages of a new plan, and the status
@@ -140,9 +141,9 @@ func (p *pass) endRollout(run *apply.Run) {
 	for _, x := range run.Unverified {
 		p.source.Status.Warnings = append(p.source.Status.Warnings, fmt.Sprintf("%s is %s", x.Key, x.Status.Message))
 	}
-	p.source.Status.Warnings = bounded(append(p.source.Status.Warnings, run.Warnings...))
+	p.source.Status.Warnings = phrase.KeepFirst(append(p.source.Status.Warnings, run.Warnings...), maxLines)
 	for _, x := range run.Unconfirmed {
-		p.source.Status.Warnings = bounded(append(p.source.Status.Warnings, fmt.Sprintf("%s is not confirmed: %s", x.Key, x.Status.Message)))
+		p.source.Status.Warnings = phrase.KeepFirst(append(p.source.Status.Warnings, fmt.Sprintf("%s is not confirmed: %s", x.Key, x.Status.Message)), maxLines)
 	}
 	if len(run.Unpruned) == 0 {
 		return
@@ -156,7 +157,7 @@ func (p *pass) endRollout(run *apply.Run) {
 		rollout.Pruning = append(rollout.Pruning, kept.Key)
 		p.source.Status.Warnings = append(p.source.Status.Warnings, fmt.Sprintf("%s is not deleted yet: %s", kept.Key, kept.Status.Message))
 	}
-	p.source.Status.Rollout, p.source.Status.Warnings = rollout, bounded(p.source.Status.Warnings)
+	p.source.Status.Rollout, p.source.Status.Warnings = rollout, phrase.KeepFirst(p.source.Status.Warnings, maxLines)
 }
 
 // reportRollback records a rollout that has failed. Once it is rolled back, its
@@ -174,7 +175,7 @@ func (p *pass) reportRollback(e *apply.RollbackError) {
 		return
 	}
 	rollout := *s.Rollout
-	rollout.Failure, rollout.Pruning = strings.Join(bounded(strings.Split(cause, "\n")), "; "), nil
+	rollout.Failure, rollout.Pruning = strings.Join(phrase.KeepFirst(strings.Split(cause, "\n"), maxLines), "; "), nil
 	rollout.Created = nil
 	if len(e.Kept) > 0 {
 		rollout.Failure += "; " + e.Describe()

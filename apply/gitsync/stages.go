@@ -15,6 +15,7 @@ import (
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -49,7 +50,7 @@ func (p *pass) runStages(ctx context.Context) {
 	}
 
 	if err != nil { // endRollout reports them after a success
-		p.source.Status.Warnings = bounded(append(p.source.Status.Warnings, run.Warnings...))
+		p.source.Status.Warnings = phrase.KeepFirst(append(p.source.Status.Warnings, run.Warnings...), maxLines)
 	}
 
 	// A pass that only resumes later stages has applied nothing new.
@@ -140,7 +141,7 @@ func (p *pass) describeProgress(ctx context.Context) string {
 	}
 	var lines []string
 	for _, state := range slices.Sorted(maps.Keys(groups)) {
-		lines = append(lines, state+": "+strings.Join(bounded(groups[state]), ", "))
+		lines = append(lines, state+": "+strings.Join(phrase.KeepFirst(groups[state], maxLines), ", "))
 	}
 	return strings.Join(lines, "\n")
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -187,7 +188,7 @@ func (p *pass) praise(s *api.SourceStatus) {
 	if p.stuck() {
 		reason, condition = reasonStuck, api.SourceStalled
 	}
-	message = strings.Join(bounded(objects), "\n")
+	message = strings.Join(phrase.KeepFirst(objects, maxLines), "\n")
 	p.set(s, api.SourceReady, metav1.ConditionFalse, reason, message)
 	p.set(s, condition, metav1.ConditionTrue, reason, fmt.Sprintf("%d objects are not ready", len(objects)))
 }
@@ -235,7 +236,7 @@ func (p *pass) recordApply(ctx context.Context) {
 		}
 		why := ""
 		if p.same(p.before) {
-			why = ", to correct drift: " + strings.Join(bounded(p.plan.Differences()), "; ")
+			why = ", to correct drift: " + strings.Join(phrase.KeepFirst(p.plan.Differences(), maxLines), "; ")
 		}
 		p.recordEvent(ctx, corev1.EventTypeNormal, "Applied", fmt.Sprintf("%s at revision %d: %s%s", s.AppliedRevision, p.result.Revision, p.plan.Counts(), why))
 	}

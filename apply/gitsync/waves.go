@@ -11,6 +11,7 @@ import (
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 // reportWave records an apply that has stopped between waves. The next pass resumes it.
@@ -31,7 +32,7 @@ func (p *pass) reportWave(e *apply.WaveError) {
 	if !errors.Is(e, context.DeadlineExceeded) || slices.ContainsFunc(waiting.Pending, func(x apply.Progress) bool { return x.Status.State.Trouble() }) {
 		reason = reasonStuck
 	}
-	pending := strings.Join(bounded(strings.Split(describeFailure(waiting), "\n")), "\n")
+	pending := strings.Join(phrase.KeepFirst(strings.Split(describeFailure(waiting), "\n"), maxLines), "\n")
 	if i := slices.IndexFunc(waiting.Pending, func(x apply.Progress) bool { return x.Status.State == converge.Failed }); i >= 0 {
 		pending += "\nfix: " + formatRetryHint(waiting.Pending[i].Key)
 	}

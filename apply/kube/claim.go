@@ -46,7 +46,7 @@ func (c *Cluster) claim(ctx context.Context, op api.Operation, recreations []api
 		record.SetRecreation(&h.present.Spec.Journal, r)
 	}
 	record.CopyIdentity(&h.present.Spec, next.Spec)
-	if next.Spec.PendingHooks == record.PendingRevision { // the step has begun, even if it does not end
+	if next.Spec.PendingHooks == api.PendingRevision { // the step has begun, even if it does not end
 		h.present.Spec.PendingHooks = next.Spec.PendingHooks
 		h.present.Spec.Installing = next.Spec.Installing
 		h.present.Spec.Journal.Step = next.Spec.Journal.Step

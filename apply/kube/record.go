@@ -9,10 +9,10 @@ import (
 	"io"
 	"strings"
 	"time"
+	"uuid"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/uuid"
 
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
@@ -140,7 +140,7 @@ func draftConfigMap(record object.Object) (object.Object, error) {
 	inventory, _ := spec["inventory"].([]any)
 	for _, entry := range inventory {
 		if item, ok := entry.(map[string]any); ok && item["uid"] == nil {
-			item["uid"] = string(uuid.NewUUID())
+			item["uid"] = uuid.NewV4().String()
 		}
 	}
 	draft, err := object.FromTree(tree)

@@ -195,14 +195,10 @@ func temporary(err error) bool {
 // says that it is not the first time: the one before may have been heard.
 func retry(ctx context.Context, do func(ctx context.Context, again bool) error) error {
 	deadline := time.Now().Add(patience)
+	pause := sleep.NewBackoff(100*time.Millisecond, 2*time.Second)
 	for attempt := 0; ; attempt++ {
 		err := do(ctx, attempt > 0)
-		if err == nil || !temporary(err) || time.Now().After(deadline) {
-			return err
-		}
-
-		delay := min(100*time.Millisecond<<min(attempt, 5), 2*time.Second)
-		if !sleep.For(ctx, delay) {
+		if err == nil || !temporary(err) || time.Now().After(deadline) || !pause.Wait(ctx) {
 			return err
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -110,7 +111,7 @@ func (r *Review) formatOtherFiles() []string {
 	if len(r.OtherFiles) == 0 {
 		return nil
 	}
-	return []string{"~ " + joinFirst(r.OtherFiles, 5)}
+	return []string{"~ " + phrase.JoinFirst(r.OtherFiles, 5)}
 }
 
 // listFootnotes returns the non-empty sections that follow the differences.

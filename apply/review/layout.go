@@ -9,6 +9,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/cluster/diff"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 // labelPath matches the path of a label of an object, or of a template in the object.
@@ -71,7 +72,7 @@ func (r *Review) formatSharedLabels() (lines []string) {
 	for _, label := range r.findSharedLabels() {
 		line := fmt.Sprintf("~ %s: %s → %s, on %d objects", label.name, label.old, label.next, len(label.objects))
 		if releases := listReleases(label.objects); releases[0] != "" {
-			line += " of " + joinFirst(releases, 3)
+			line += " of " + phrase.JoinFirst(releases, 3)
 		}
 		if label.templates > 0 {
 			line += fmt.Sprintf("; %d of them have it in a template, which replaces their pods", label.templates)
@@ -109,7 +110,7 @@ func (r *Review) formatImages() (lines []string) {
 	}
 
 	for _, change := range changes {
-		lines = append(lines, fmt.Sprintf("~ %s → %s; in %s", change.old, change.next, joinFirst(users[change], 3)))
+		lines = append(lines, fmt.Sprintf("~ %s → %s; in %s", change.old, change.next, phrase.JoinFirst(users[change], 3)))
 	}
 	return lines
 }
@@ -136,14 +137,6 @@ func listReleases(objects []Object) (releases []string) {
 		}
 	}
 	return releases
-}
-
-// joinFirst joins some names, and counts the others.
-func joinFirst(names []string, most int) string {
-	if len(names) <= most {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s, and %d more", strings.Join(names[:most], ", "), len(names)-most)
 }
 
 // shownGroup is a group as the formats show it.
@@ -175,7 +168,7 @@ func (r *Review) arrangeGroups() (shown []shownGroup) {
 		if len(remaining) > 0 {
 			g.Changes = remaining
 		}
-		shown = append(shown, shownGroup{Group: g, release: joinFirst(listReleases(g.Objects), 3)})
+		shown = append(shown, shownGroup{Group: g, release: phrase.JoinFirst(listReleases(g.Objects), 3)})
 	}
 
 	slices.SortStableFunc(shown, func(a, b shownGroup) int {

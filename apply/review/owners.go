@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/apply/internal/protect"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 // NewOwnerChange returns the risk that the controller of from deletes an object before the
@@ -46,7 +47,7 @@ func (r *Review) formatOwnerChanges() []string {
 			for _, x := range others {
 				names = append(names, x.Key.String())
 			}
-			line += "; the same holds for " + joinFirst(names, 5)
+			line += "; the same holds for " + phrase.JoinFirst(names, 5)
 		}
 		stateless = append(stateless, line+"; "+m.gate)
 	}

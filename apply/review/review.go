@@ -26,7 +26,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 )
@@ -445,7 +445,7 @@ func (c *comparison) group(a Action, k object.Key, content string) *Group {
 // Summary returns a one-line summary, such as "1 added, 2 changed, 0 removed".
 func (r *Review) Summary() string {
 	if n := len(r.formatFindings(false)); n > 0 {
-		return r.summarizeChanges() + "; " + lang.Count(n, "new finding")
+		return r.summarizeChanges() + "; " + phrase.Count(n, "new finding")
 	}
 	return r.summarizeChanges()
 }
@@ -502,7 +502,7 @@ func (g Group) names(most int) string {
 	for _, o := range g.Objects {
 		names = append(names, o.name())
 	}
-	return joinFirst(names, most)
+	return phrase.JoinFirst(names, most)
 }
 
 // lines are a group's difference as lines that begin with "-", "+", " " or "@@".

@@ -3,12 +3,12 @@ package access
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 // Coverage says where and for which time the Observations of a namespace are evidence.
@@ -87,12 +87,12 @@ func (c Coverage) Describe(now time.Time) string {
 		return text
 	}
 
-	text := fmt.Sprintf("%s has been observed for %s, on %s", c.Namespace, duration.HumanDuration(now.Sub(c.Since)), abbreviate(c.Nodes))
+	text := fmt.Sprintf("%s has been observed for %s, on %s", c.Namespace, duration.HumanDuration(now.Sub(c.Since)), phrase.JoinFirst(c.Nodes, 3))
 	if len(c.UnobservedNodes) > 0 {
-		text += ", but not on " + abbreviate(c.UnobservedNodes)
+		text += ", but not on " + phrase.JoinFirst(c.UnobservedNodes, 3)
 	}
 	if len(c.UnobservedWorkloads) > 0 {
-		text += ", without " + abbreviate(c.UnobservedWorkloads)
+		text += ", without " + phrase.JoinFirst(c.UnobservedWorkloads, 3)
 	}
 	if c.GapSeconds > 0 {
 		text += ", with gaps of " + duration.HumanDuration(time.Duration(c.GapSeconds)*time.Second)
@@ -101,12 +101,4 @@ func (c Coverage) Describe(now time.Time) string {
 		text += fmt.Sprintf(", and %d packets or records were dropped", c.Dropped)
 	}
 	return text
-}
-
-func abbreviate(names []string) string {
-	const most = 3
-	if len(names) <= most {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
 }

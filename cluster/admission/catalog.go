@@ -23,13 +23,7 @@ type catalog struct {
 }
 
 var loadCatalog = sync.OnceValue(func() *catalog {
-	var file struct {
-		Kinds []struct{ APIVersion, Kind, Schema string }
-		Types map[string]json.RawMessage
-	}
-	if err := json.Unmarshal(builtin.JSON(), &file); err != nil {
-		panic("admission: kubernetes.json: " + err.Error())
-	}
+	file := builtin.Decode[json.RawMessage]()
 	c := &catalog{refs: map[[2]string]string{}, types: file.Types, schemas: map[string]*structural.Schema{}}
 	for _, k := range file.Kinds {
 		c.refs[[2]string{k.APIVersion, k.Kind}] = k.Schema

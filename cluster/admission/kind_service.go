@@ -12,6 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 var serviceStrategy = strategy{
@@ -148,7 +149,7 @@ func (p *problems) validateService(service *corev1.Service) {
 		p.validateCIDR(api.IndexPath(".spec.loadBalancerSourceRanges", i), strings.TrimSpace(c))
 	}
 	if t := s.TrafficDistribution; t != nil && !slices.Contains(distributions, *t) {
-		p.add(api.CodeUnsupported, ".spec.trafficDistribution", "use "+joinOr(distributions), "%q is not allowed", *t)
+		p.add(api.CodeUnsupported, ".spec.trafficDistribution", "use "+phrase.JoinOr(distributions), "%q is not allowed", *t)
 	}
 	p.validateExternalAccess(s)
 	p.validateServicePorts(s)

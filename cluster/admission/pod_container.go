@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 func (p *podRules) validateInitContainer(at string, c *corev1.Container) {
@@ -147,7 +148,7 @@ func (p *podRules) validateFieldRef(at string, ref *corev1.ObjectFieldSelector, 
 	if slices.Contains(allowed, field) {
 		return
 	}
-	hint := "use " + joinOr(allowed) + ", or metadata.labels['KEY']"
+	hint := "use " + phrase.JoinOr(allowed) + ", or metadata.labels['KEY']"
 	if near := api.Nearest(field, allowed); near != "" {
 		hint = api.DidYouMean(near)
 	}
@@ -197,7 +198,7 @@ func (p *problems) validateResourceName(at, name string) {
 	case strings.Contains(name, "/"):
 		p.validateFormat(at, name, content.IsLabelKey)
 	default:
-		hint := "use " + joinOr(standard) + ", or a domain-prefixed name"
+		hint := "use " + phrase.JoinOr(standard) + ", or a domain-prefixed name"
 		if near := api.Nearest(name, standard); near != "" {
 			hint = api.RenameTo(near)
 		}

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 // problems collects the errors and warnings of one object.
@@ -141,9 +142,9 @@ func (p *problems) requireOne(path string, members map[string]bool) {
 	case len(set) == 0 && len(names) > 8:
 		p.add(api.CodeRequired, path, "", "must specify a source")
 	case len(set) == 0:
-		p.add(api.CodeRequired, path, "", "must have one of %s", joinOr(names))
+		p.add(api.CodeRequired, path, "", "must have one of %s", phrase.JoinOr(names))
 	case len(set) > 1:
-		p.add(api.CodeInvalid, path, "keep one", "must have only one of %s", joinOr(set))
+		p.add(api.CodeInvalid, path, "keep one", "must have only one of %s", phrase.JoinOr(set))
 	}
 }
 
@@ -198,14 +199,6 @@ func within(path string, others map[string]bool) bool {
 	return false
 }
 
-// joinOr joins words: "a, b or c".
-func joinOr(words []string) string {
-	if len(words) < 2 {
-		return strings.Join(words, "")
-	}
-	return strings.Join(words[:len(words)-1], ", ") + " or " + words[len(words)-1]
-}
-
 func (p *problems) validateIP(at, s string) {
 	if ip, err := netip.ParseAddr(s); err != nil || ip.Zone() != "" {
 		p.invalid(at, "%q is not an IP address", s)
@@ -238,7 +231,7 @@ func (p *problems) requireValue(at, value string) {
 
 func (p *problems) requireEnum(at, value string, allowed ...string) {
 	if value == "" {
-		p.required(at, "use "+joinOr(allowed))
+		p.required(at, "use "+phrase.JoinOr(allowed))
 	}
 	p.oneOf(at, value, allowed...)
 }

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 // validateTemplate checks a pod template. claims are the volumes that the workload
@@ -30,7 +31,7 @@ func (p *problems) validateTemplate(at string, t *corev1.PodTemplateSpec, claims
 	for _, a := range allowed {
 		words = append(words, string(a))
 	}
-	p.add(api.CodeUnsupported, at+".spec.restartPolicy", "use "+joinOr(words), "%q is not allowed here", policy)
+	p.add(api.CodeUnsupported, at+".spec.restartPolicy", "use "+phrase.JoinOr(words), "%q is not allowed here", policy)
 }
 
 func (p *problems) validateWorkloadSelector(at string, s *metav1.LabelSelector, template map[string]string) {

@@ -2,7 +2,6 @@ package api
 
 import (
 	"cmp"
-	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -90,10 +89,5 @@ type ReleaseCanary struct {
 
 // HasFailed reports whether c records a failure of the given Deployment. c may be nil.
 func (c *ReleaseCanary) HasFailed(deployment object.Key) bool {
-	if c != nil && c.Deployment != nil {
-		return *c.Deployment == deployment
-	}
-
-	// Older records have only the text.
-	return c != nil && strings.HasPrefix(c.Failure, deployment.String()+": ")
+	return c != nil && c.Deployment != nil && *c.Deployment == deployment
 }

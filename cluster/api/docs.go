@@ -15,7 +15,7 @@ import (
 // The kinds are described where they are declared: kubectl explain shows these
 // comments.
 //
-//go:embed binding.go binding_existing.go canary.go journal.go class.go class_operator.go class_tools.go definition.go instance.go login.go monitor.go network.go observation.go offer.go approval.go source.go workflow.go writ.go
+//go:embed binding.go binding_existing.go canary.go journal.go class.go class_operator.go class_tools.go definition.go instance.go login.go monitor.go network.go observation.go offer.go approval.go source.go workflow.go dependency.go grant.go release.go
 var sources embed.FS
 
 // Docs returns the documentation of a struct type of one of Writ's kinds, as shown by
@@ -92,3 +92,11 @@ func notLetter(r rune) bool { return !unicode.IsLetter(r) }
 
 // sentence is a comment on one line.
 func sentence(c *ast.CommentGroup) string { return strings.Join(strings.Fields(c.Text()), " ") }
+
+// FindDocs is [Docs] for the types of Kubernetes too.
+func FindDocs(t reflect.Type) map[string]string {
+	if documented, ok := reflect.New(t).Interface().(interface{ SwaggerDoc() map[string]string }); ok {
+		return documented.SwaggerDoc()
+	}
+	return Docs(t)
+}

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 // Protocol is the level of this version's servers, agents and clients. A release raises it if
@@ -111,8 +113,5 @@ func listOutdated(levels map[string]int) string {
 	}
 
 	slices.Sort(names)
-	if len(names) > maxNamed {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
-	}
-	return strings.Join(names, ", ")
+	return phrase.JoinFirst(names, maxNamed)
 }

@@ -9,6 +9,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 // Invalid returns a StatusError with code 422 and reason Invalid for the named object
@@ -63,10 +65,7 @@ func TransactionError(ops []Operation, errs []error) error {
 		s.Details.Causes = append(s.Details.Causes, causesAt(at, one)...)
 	}
 	const most = 20
-	if len(lines) > most {
-		lines = append(lines[:most], fmt.Sprintf("and %d more", len(lines)-most))
-	}
-	s.Message = "transaction refused: " + strings.Join(lines, "; ")
+	s.Message = "transaction refused: " + strings.Join(phrase.KeepFirst(lines, most), "; ")
 	return &apierrors.StatusError{ErrStatus: s}
 }
 

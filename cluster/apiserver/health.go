@@ -1,11 +1,9 @@
 package apiserver
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"runtime"
-	"time"
 
 	"k8s.io/apimachinery/pkg/version"
 )
@@ -16,18 +14,10 @@ const kubernetesMajor, kubernetesMinor = "1", "33"
 
 func (s *Server) live(w http.ResponseWriter, _ *http.Request) { plain(w, http.StatusOK, "ok") }
 
-func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
+func (s *Server) ready(w http.ResponseWriter, _ *http.Request) {
 	if s.stopping.Err() != nil {
 		plain(w, http.StatusServiceUnavailable, "the server is shutting down")
 		return
-	}
-	if s.o.Ready != nil {
-		ctx, cancel := context.WithTimeout(r.Context(), 5*time.Second)
-		defer cancel()
-		if err := s.o.Ready(ctx); err != nil {
-			plain(w, http.StatusServiceUnavailable, err.Error())
-			return
-		}
 	}
 	plain(w, http.StatusOK, "ok")
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/auth"
 	"github.com/writ-dev/writ/cluster/registry"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // The bodies of the join routes; cluster/client has the same.
@@ -129,10 +130,8 @@ func (s *Server) cancelOnRevocation(r *http.Request, node string) (_ *http.Reque
 		defer close(done)
 		defer cancel()
 		for s.checkRevocation(r, node) == nil {
-			select {
-			case <-ctx.Done():
+			if !sleep.For(ctx, revocationInterval) {
 				return
-			case <-time.After(revocationInterval):
 			}
 		}
 	}()

@@ -112,7 +112,7 @@ func (s *schemas) define(t reflect.Type) string {
 	props := node{}
 	def := node{"type": "object", "properties": props}
 	s.named[name] = def // Before its fields: types may hold themselves.
-	docs := docsOf(t)
+	docs := api.FindDocs(t)
 	if d := docs[""]; d != "" {
 		def["description"] = d
 	}
@@ -122,17 +122,10 @@ func (s *schemas) define(t reflect.Type) string {
 	return name
 }
 
-func docsOf(t reflect.Type) map[string]string {
-	if d, ok := reflect.New(t).Interface().(interface{ SwaggerDoc() map[string]string }); ok {
-		return d.SwaggerDoc()
-	}
-	return api.Docs(t)
-}
-
 // fields adds a struct's fields, inlining what JSON inlines, and returns the
 // required ones.
 func (s *schemas) fields(t reflect.Type, props node) (required []string) {
-	docs := docsOf(t)
+	docs := api.FindDocs(t)
 	for i := range t.NumField() {
 		f := t.Field(i)
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")

@@ -63,9 +63,6 @@ type Options struct {
 	AdvertiseURL string
 	// Version is Writ's version, shown in /version.
 	Version string
-	// Ready says whether the server can serve; nil means always. It is asked
-	// for /readyz and its error is shown.
-	Ready func(context.Context) error
 	// HasLeader says whether the server knows a leader; nil means always.
 	HasLeader func() bool
 	// Audit is told of every request but those for health; it may be nil.

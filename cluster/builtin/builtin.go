@@ -9,6 +9,7 @@ import (
 	"bytes"
 	_ "embed"
 	"encoding/json"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -19,21 +20,44 @@ import (
 //go:embed kubernetes.json
 var data []byte
 
-// JSON is the document: {"kinds": [...], "types": {name: schema}}. A kind names
-// its type in "schema"; types refer to one another with "$ref". It must not be
-// changed.
-func JSON() []byte { return data }
+// Kind is one version of a kind that Kubernetes has or had.
+type Kind struct {
+	APIVersion, Kind string
+	Namespaced       bool
+	// Deprecated and Removed are the Kubernetes releases that deprecated or
+	// removed it, such as "1.25"; Replacement is the apiVersion to use instead,
+	// and a kind where it is another one. They are empty otherwise.
+	Deprecated, Removed, Replacement string
+	// Schema is the name of its type in a [Catalog].
+	Schema string
+}
 
-// scopes are those of the kinds, by group and kind. The list of kinds comes first in
-// the document: the types, which are most of it, are not decoded.
-var scopes = sync.OnceValue(func() map[[2]string]bool {
-	var kinds []struct {
-		APIVersion string `json:"apiVersion"`
-		Kind       string `json:"kind"`
-		Namespaced bool   `json:"namespaced"`
+// Group returns the API group, which is empty for the core group.
+func (k Kind) Group() string {
+	group, _ := path.Split(k.APIVersion)
+	return strings.TrimSuffix(group, "/")
+}
+
+// Catalog is the content of kubernetes.json, with schemas of type S.
+type Catalog[S any] struct {
+	Kinds []Kind
+	// Types have names such as "core/v1.PodSpec", and refer to one another with "$ref".
+	Types map[string]S
+}
+
+// Decode returns the catalog. It panics if S cannot hold a schema.
+func Decode[S any]() (c Catalog[S]) {
+	if err := json.Unmarshal(data, &c); err != nil {
+		panic("builtin: kubernetes.json: " + err.Error())
 	}
+	return c
+}
+
+// Kinds returns all kinds, sorted by apiVersion. The caller must not modify them. They come
+// first in the document, so the types, which are most of it, are not decoded.
+var Kinds = sync.OnceValue(func() (kinds []Kind) {
 	dec := json.NewDecoder(bytes.NewReader(data))
-	for {
+	for kinds == nil {
 		t, err := dec.Token()
 		if err == nil && t == "kinds" {
 			err = dec.Decode(&kinds)
@@ -41,17 +65,15 @@ var scopes = sync.OnceValue(func() map[[2]string]bool {
 		if err != nil {
 			panic("builtin: kubernetes.json: " + err.Error())
 		}
-		if kinds != nil {
-			break
-		}
 	}
-	all := make(map[[2]string]bool, len(kinds))
-	for _, k := range kinds {
-		group, _, ok := strings.Cut(k.APIVersion, "/")
-		if !ok {
-			group = ""
-		}
-		key := [2]string{group, k.Kind}
+	return kinds
+})
+
+// scopes are those of the kinds, by group and kind.
+var scopes = sync.OnceValue(func() map[[2]string]bool {
+	all := map[[2]string]bool{}
+	for _, k := range Kinds() {
+		key := [2]string{k.Group(), k.Kind}
 		all[key] = all[key] || k.Namespaced // of old versions it is not always known
 	}
 	return all

@@ -15,6 +15,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 const (
@@ -58,9 +59,7 @@ func (c *Client) sendToAny(ctx context.Context, r request) (*http.Response, erro
 		if leaderless == nil {
 			return nil, first
 		}
-		select {
-		case <-time.After(roundPause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, roundPause) {
 			return nil, leaderless
 		}
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/internal/validity"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 type request struct {
@@ -53,18 +54,17 @@ const maxThrottled = 10
 // send returns a 2xx response, whose body the caller closes, or a StatusError.
 // A request that got 429 was not processed, so it is safe to repeat.
 func (c *Client) send(ctx context.Context, r request) (*http.Response, error) {
+	pause := sleep.NewBackoff(100*time.Millisecond, 1600*time.Millisecond)
 	for attempt := 0; ; attempt++ {
 		resp, err := c.sendToAny(ctx, r)
 		if !apierrors.IsTooManyRequests(err) || attempt == maxThrottled || r.noRetry {
 			return resp, err
 		}
-		delay := 100 * time.Millisecond << min(attempt, 4)
+		delay := pause.Next()
 		if seconds, ok := apierrors.SuggestsClientDelay(err); ok && seconds > 0 {
 			delay = time.Duration(seconds) * time.Second
 		}
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
+		if !sleep.For(ctx, delay) {
 			return nil, err
 		}
 	}

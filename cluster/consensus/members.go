@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // ErrMembership is wrapped by the errors for changes of membership that are refused.
@@ -198,10 +200,7 @@ func (t *Term) tendMembers() {
 				})
 			}
 		}
-		select {
-		case <-time.After(tendInterval):
-		case <-t.lasting.Done():
-		}
+		sleep.For(t.lasting, tendInterval)
 	}
 }
 

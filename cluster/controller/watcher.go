@@ -30,27 +30,24 @@ func newWatcher(c *Controller, w Watch) *watcher {
 // run follows the kind until ctx ends.
 func (w *watcher) run(ctx context.Context) {
 	var rev uint64
-	failures := 0
+	pause := sleep.NewBackoff(w.c.o.MinBackoff, w.c.o.MaxBackoff)
 	for ctx.Err() == nil {
 		reached, err := w.follow(ctx, rev)
 		switch {
 		case ctx.Err() != nil:
 			return
 		case err == nil && reached > rev:
-			failures = 0
-		case err == nil:
-			failures++ // A watch that closes at once must not spin.
+			rev = reached
+			pause.Reset()
+			continue
 		case gone(err):
 			reached = 0
-			failures++
-		default:
-			failures++
+		case err != nil:
 			w.c.o.Logger.Warn("restart watch", logKind, w.w.Kind.Kind, logError, err)
 		}
+
 		rev = reached
-		if failures > 0 {
-			sleep.For(ctx, min(w.c.o.MaxBackoff, w.c.o.MinBackoff<<min(failures-1, 20)))
-		}
+		pause.Wait(ctx) // also without an error: a watch that closes at once must not spin
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/backuprecord"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 const (
@@ -42,7 +43,7 @@ func checkBackups(r *Report, f Facts) {
 		if !b.Volumes.IsZero() {
 			last = "the last backup with volumes is " + formatDuration(age) + " old"
 		}
-		add("VolumesNotBackedUp", fmt.Sprintf("the cluster has %s, and %s", FormatCount(bound, "bound volume"), last), backupRemedy)
+		add("VolumesNotBackedUp", fmt.Sprintf("the cluster has %s, and %s", phrase.Count(bound, "bound volume"), last), backupRemedy)
 	}
 }
 

@@ -158,11 +158,3 @@ func CleanText(text string) string {
 }
 
 func formatDuration(d time.Duration) string { return duration.HumanDuration(max(d, 0)) }
-
-// FormatCount returns a number with a regular noun.
-func FormatCount(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}

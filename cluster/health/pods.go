@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/internal/podstate"
 )
 
@@ -63,7 +64,7 @@ func findContainerFault(p *corev1.Pod, c corev1.ContainerStatus, now time.Time) 
 		return fault{"ImagePull", fmt.Sprintf("%s cannot get the image %s: %s", name, c.Image, detail),
 			"check the image's name, that it was pushed, and the pod's imagePullSecrets"}
 	case waiting.Reason == "CrashLoopBackOff" || isBetweenCrashes(last, c.RestartCount, now):
-		cause := fmt.Sprintf("%s is in a crash loop, after %s", name, FormatCount(int(c.RestartCount), "restart"))
+		cause := fmt.Sprintf("%s is in a crash loop, after %s", name, phrase.Count(int(c.RestartCount), "restart"))
 		if last != nil {
 			cause += fmt.Sprintf(" (%s, exit code %d)", cmp.Or(last.Reason, "Error"), last.ExitCode)
 		}

@@ -39,10 +39,7 @@ func Find(k api.Kind) (*Fields, error) {
 	if f, err := Of(k); err == nil {
 		return f, nil
 	}
-	doc, err := readBuiltin()
-	if err != nil {
-		return nil, err
-	}
+	doc := readBuiltin()
 	tree := map[string]any{"x-kubernetes-preserve-unknown-fields": true}
 	if k.Schema != nil && k.Schema() != nil {
 		tree = k.Schema()
@@ -71,25 +68,12 @@ func AddRootFields(schema map[string]any) map[string]any {
 	return out
 }
 
-type builtinSchemas struct {
-	Kinds []struct{ APIVersion, Kind, Schema string }
-	Types map[string]json.RawMessage
-}
-
-var readBuiltin = sync.OnceValues(func() (doc builtinSchemas, err error) {
-	if err := json.Unmarshal(builtin.JSON(), &doc); err != nil {
-		return doc, fmt.Errorf("read built-in kinds: %w", err)
-	}
-	return doc, nil
-})
+var readBuiltin = sync.OnceValue(builtin.Decode[json.RawMessage])
 
 // served is made when somebody first writes: most programs of this module
 // never do.
 var served = sync.OnceValues(func() (map[schema.GroupVersionKind]*Fields, error) {
-	doc, err := readBuiltin()
-	if err != nil {
-		return nil, err
-	}
+	doc := readBuiltin()
 	r := newReader(doc.Types)
 	names := map[schema.GroupVersionKind]string{}
 	for _, k := range doc.Kinds {
@@ -121,10 +105,7 @@ var served = sync.OnceValues(func() (map[schema.GroupVersionKind]*Fields, error)
 // Custom makes the fields of a kind from its schema, in which metadata refers
 // to meta/v1.ObjectMeta.
 func Custom(k api.Kind, schema map[string]any) (*Fields, error) {
-	doc, err := readBuiltin()
-	if err != nil {
-		return nil, err
-	}
+	doc := readBuiltin()
 	r := newReader(doc.Types)
 	t, err := r.of(schema)
 	if err != nil {

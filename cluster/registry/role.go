@@ -15,6 +15,7 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/rbac"
 	"github.com/writ-dev/writ/cluster/store"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 // masters may do everything, whatever the roles say.
@@ -162,9 +163,7 @@ func (t *tx) mustHold(k api.Kind, name, namespace string, rules []rbacv1.PolicyR
 	for _, r := range missing {
 		lines = append(lines, rbac.Text(r))
 	}
-	if len(lines) > most {
-		lines = append(lines[:most], fmt.Sprintf("and %d more", len(missing)-most))
-	}
+	lines = phrase.KeepFirst(lines, most)
 	return apierrors.NewForbidden(resourceOf(k), name, fmt.Errorf("user %q (groups=%q) is attempting to grant RBAC permissions not currently held:\n%s", t.u.Name, t.u.Groups, strings.Join(lines, "\n")))
 }
 

@@ -64,6 +64,7 @@ import (
 	"github.com/writ-dev/writ/cluster/store"
 	"github.com/writ-dev/writ/internal/atomicfile"
 	"github.com/writ-dev/writ/internal/seal"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 const (
@@ -414,10 +415,8 @@ func (s *Server) serve(ctx context.Context, l net.Listener, p *parts) error {
 // repeatTask runs a task periodically until ctx ends, and logs its errors.
 func (s *Server) repeatTask(ctx context.Context, interval time.Duration, name string, task func() error) error {
 	for {
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, interval) {
 			return nil
-		case <-time.After(interval):
 		}
 		if err := task(); err != nil && ctx.Err() == nil {
 			s.o.Logger.Error(name, "error", err)

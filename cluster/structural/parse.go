@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 // maxSchemaDepth bounds how deep a schema nests.
@@ -95,7 +96,7 @@ func (p *parser) typeName(s *Schema, at string) {
 		return
 	}
 	known := []string{Object, Array, String, Integer, Number, Boolean}
-	hint := "use " + joinOr(known)
+	hint := "use " + phrase.JoinOr(known)
 	if near := api.Nearest(s.Type, known); near != "" {
 		hint = api.DidYouMean(near)
 	}

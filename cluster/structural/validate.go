@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 // maxProblems bounds what is reported of one object.
@@ -196,7 +197,7 @@ func (c *checker) requiredHint(s *Schema, key string) string {
 	if p == nil || len(p.Enum) == 0 || len(p.Enum) > 6 {
 		return ""
 	}
-	return "use " + joinOr(literals(p.Enum))
+	return "use " + phrase.JoinOr(literals(p.Enum))
 }
 
 func (c *checker) unknown(s *Schema, path, key string) {

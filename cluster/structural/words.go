@@ -88,11 +88,3 @@ func plainTexts(values []any) []string {
 	}
 	return out
 }
-
-// joinOr joins words: "a, b or c".
-func joinOr(words []string) string {
-	if len(words) < 2 {
-		return strings.Join(words, "")
-	}
-	return strings.Join(words[:len(words)-1], ", ") + " or " + words[len(words)-1]
-}

@@ -58,10 +58,11 @@ func TestKubeReleasedResume(t *testing.T) {
 	harness.LoadEtcd(t, kubeconfig, "testdata/released/9bdf54c-etcd.jsonl")
 	harness.LoadEtcd(t, kubeconfig, "testdata/released/558b6727-etcd.jsonl")
 	harness.LoadEtcd(t, kubeconfig, "testdata/released/156237c7-etcd.jsonl")
+	harness.LoadEtcd(t, kubeconfig, "testdata/released/156237c7-shorthands-etcd.jsonl")
 	harness.StartControllerManager(t, bin, kubeconfig)
 
 	env := map[string]string{"KUBECONFIG": kubeconfig, "TARGET": "kube"}
-	testscript.Run(t, releasedScripts(t, env, slices.Concat(resumeScripts, applyScripts, []string{"unchanged"})...))
+	testscript.Run(t, releasedScripts(t, env, slices.Concat(resumeScripts, applyScripts, []string{"unchanged", "shorthands"})...))
 }
 
 // simulatePods stands in for a node. Until the script ends, it moves the pending pods

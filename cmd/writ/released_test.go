@@ -50,7 +50,7 @@ func TestReleasedProjects(t *testing.T) {
 	t.Parallel()
 
 	env := map[string]string{"TARGET": "writ"}
-	testscript.Run(t, releasedScripts(t, env, "unchanged", "init", "pins", "named_instances", "outcomes", "backup_schedules"))
+	testscript.Run(t, releasedScripts(t, env, "unchanged", "init", "pins", "named_instances", "shorthands", "outcomes", "backup_schedules"))
 }
 
 var recordScripts = []string{"record_rollback", "record_prune"}

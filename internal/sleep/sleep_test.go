@@ -28,3 +28,15 @@ func TestForEndsWithContext(t *testing.T) {
 		}
 	})
 }
+
+func TestBackoffDoublesUpToLimit(t *testing.T) {
+	b := NewBackoff(3, 20)
+	for range 2 {
+		for _, want := range []time.Duration{3, 6, 12, 20, 20, 20} {
+			if got := b.Next(); got != want {
+				t.Fatalf("paused for %v, want %v", got, want)
+			}
+		}
+		b.Reset()
+	}
+}

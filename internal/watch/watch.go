@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 const (
@@ -69,10 +71,8 @@ func (s *Snapshot) Track(paths []string) {
 func (s *Snapshot) Wait(ctx context.Context) []string {
 	previous, pause := s.files, pollInterval
 	for {
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, pause) {
 			return nil
-		case <-time.After(pause):
 		}
 		start := time.Now()
 		current := s.scanFiles()

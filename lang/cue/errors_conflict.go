@@ -11,6 +11,7 @@ import (
 	"cuelang.org/go/cue/ast"
 	cueerrors "cuelang.org/go/cue/errors"
 
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 )
@@ -278,8 +279,7 @@ func describeValues(subject, predicate string, values []placedValue) (d diag.Dia
 
 	// Like CUE, the message starts with the operand that comes last.
 	slices.Reverse(names)
-	last := len(names) - 1
-	d.Message = fmt.Sprintf("%s %s and %s", subject, strings.Join(names[:last], ", "), names[last])
+	d.Message = subject + " " + phrase.JoinAnd(names)
 
 	slices.SortStableFunc(d.Notes, func(a, b diag.Note) int { return comparePlaces(a.Pos, b.Pos) })
 	d.Pos = slices.MinFunc(values, func(a, b placedValue) int { return comparePlaces(a.pos, b.pos) }).pos

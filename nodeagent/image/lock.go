@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/internal/atomicfile"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 type lockMode int
@@ -45,13 +46,12 @@ func tryLock(path string, mode lockMode) (unlock func(), err error) {
 
 // waitLock polls, because a blocking file lock cannot be cancelled.
 func waitLock(ctx context.Context, path string, mode lockMode) (unlock func(), err error) {
-	for delay := time.Millisecond; ; delay = min(2*delay, 16*time.Millisecond) {
+	pause := sleep.NewBackoff(time.Millisecond, 16*time.Millisecond)
+	for {
 		if unlock, err = tryLock(path, mode); !errors.Is(err, errLocked) {
 			return unlock, err
 		}
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
+		if !pause.Wait(ctx) {
 			return nil, context.Cause(ctx)
 		}
 	}

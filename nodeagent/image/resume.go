@@ -6,9 +6,10 @@ import (
 	"io"
 	"net/http"
 	"strings"
-	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // blobReader yields exactly the bytes of a blob's size, over as many requests as that
@@ -98,12 +99,10 @@ func (r *blobReader) close() {
 }
 
 func (p *pull) awaitRetry(ctx context.Context, failures int) error {
-	select {
-	case <-time.After(p.store.retryDelay << (failures - 1)):
-		return nil
-	case <-ctx.Done():
+	if !sleep.For(ctx, p.store.retryDelay<<(failures-1)) {
 		return context.Cause(ctx)
 	}
+	return nil
 }
 
 // openBlob is blobReader's open. The client's own check of the digest fails at the end of

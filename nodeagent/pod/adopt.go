@@ -11,11 +11,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/internal/atomicfile"
+	"github.com/writ-dev/writ/internal/sleep"
 	"github.com/writ-dev/writ/nodeagent/runtime"
 )
 
@@ -140,10 +140,8 @@ func (w *Worker) reattach(ctx, setup context.Context) {
 			return
 		}
 		w.o.Event(corev1.EventTypeWarning, "NetworkNotReady", "attach to network: "+err.Error())
-		select {
-		case <-setup.Done():
+		if !sleep.For(setup, backoff(retryBase, retryMax, failures)) {
 			return
-		case <-time.After(backoff(retryBase, retryMax, failures)):
 		}
 	}
 }

@@ -25,14 +25,13 @@ const (
 	maxLogTailLines = 80
 )
 
-// How long a pod may take to stop when the agent does, unless Options.StopGrace
-// is set. Only a pod with a claim has data to save.
+// How long a pod may take to stop when the agent does. Only a pod with a claim has data to save.
 const (
 	statelessStopGrace = 2 * time.Second
 	StatefulStopGrace  = 30 * time.Second
 )
 
-func defaultStopGrace(p *corev1.Pod) time.Duration {
+func limitStopGrace(p *corev1.Pod) time.Duration {
 	if slices.ContainsFunc(p.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil }) {
 		return StatefulStopGrace
 	}

@@ -15,14 +15,14 @@ import (
 // exit code, it has neither completed nor crashed.
 const ReasonNodeShutdown = podstate.ReasonNodeShutdown
 
-// ComputeStopGrace returns the pod's grace period. Options.StopGrace bounds it unless
+// ComputeStopGrace returns the pod's grace period. limitStopGrace bounds it unless
 // the machine shuts down.
 func (w *Worker) ComputeStopGrace(isMachineShutdown bool) time.Duration {
 	grace := gracePeriod(w.pod, nil)
 	if isMachineShutdown {
 		return grace
 	}
-	return min(grace, w.o.StopGrace)
+	return min(grace, limitStopGrace(w.pod))
 }
 
 // LeaveServices makes the pod unready for good. It waits until no traffic is sent to

@@ -78,9 +78,6 @@ type Options struct {
 	// Event records an event about the pod; it must not block. Kind is Normal
 	// or Warning.
 	Event func(kind, reason, message string)
-	// StopGrace bounds a pod's grace period when Run's context ends. When 0 it
-	// is 30 s for a pod with a claim and 2 s for others.
-	StopGrace time.Duration
 	// Keep leaves the pod running when Run's context ends, if Runtime is a
 	// runtime.Durable. Optional.
 	// It is asked at that moment, and may be nil.
@@ -129,9 +126,6 @@ func New(o Options) *Worker {
 	}
 	if o.Now == nil {
 		o.Now = time.Now
-	}
-	if o.StopGrace <= 0 {
-		o.StopGrace = defaultStopGrace(o.Pod)
 	}
 	w := &Worker{
 		o: o, pod: o.Pod, log: o.Logger.With("pod", o.Pod.Namespace+"/"+o.Pod.Name),
@@ -194,7 +188,7 @@ func (w *Worker) report() {
 
 // Run runs the pod until it is deleted and stopped, and then removes its
 // volumes and logs. When ctx ends before, the pod is stopped within
-// Options.StopGrace and its logs stay. Nothing of the pod runs when it returns,
+// limitStopGrace and its logs stay. Nothing of the pod runs when it returns,
 // unless Options.Keep applies.
 func (w *Worker) Run(ctx context.Context) error {
 	markStopped := sync.OnceFunc(func() { close(w.stopped) })

@@ -75,8 +75,6 @@ type SandboxOptions struct {
 	Sysctls map[string]string
 	// Resources apply to all containers together.
 	Resources Resources
-	// Labels are returned by ListSandboxes.
-	Labels map[string]string
 }
 
 // Resources are a container's limits; 0 means unlimited. The sandbox runtime
@@ -94,7 +92,6 @@ type SandboxStatus struct {
 	ID string
 	// NetNSPath opens the network namespace, until RemoveSandbox.
 	NetNSPath string
-	Labels    map[string]string
 }
 
 // ContainerStatus describes a container.

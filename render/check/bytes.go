@@ -93,7 +93,7 @@ func (c *checker) findBytes(v lang.Value, s *structural.Schema, at string) (path
 // findSchema returns nil for a kind that is not built in and has no CRD.
 func (c *checker) findSchema(apiVersion, kind string) *structural.Schema {
 	if k, ok := schema.Lookup(apiVersion, kind); ok {
-		return k.Fields()
+		return schema.Fields(k)
 	}
 
 	group := path.Dir(apiVersion)

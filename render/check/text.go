@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render/internal/schema"
 )
@@ -39,7 +39,7 @@ func (r *Report) WriteText(w io.Writer, paint func(s Severity, word string) stri
 			continue
 		}
 		if n := where.documents() - 1; n > 0 {
-			d.Message += fmt.Sprintf(" (and in %s)", lang.Count(n, "other document"))
+			d.Message += fmt.Sprintf(" (and in %s)", phrase.Count(n, "other document"))
 		}
 		if len(where.environments) > 0 {
 			d.Notes = append(append([]diag.Note{}, d.Notes...), diag.Note{Text: "in " + strings.Join(where.environments, ", ")})
@@ -53,7 +53,7 @@ func (r *Report) WriteText(w io.Writer, paint func(s Severity, word string) stri
 	r.writeUnresolved(&b)
 	for _, u := range r.uncheckedKinds() {
 		fmt.Fprintf(&b, "%s %s: no schema for %s (%s): pass its CRD or a directory of JSON Schemas with --crd, or run 'writ schema --from-cluster'\n",
-			paint(Warning, "unchecked:"), u.first.Pos, u.kind, lang.Count(u.n, "document"))
+			paint(Warning, "unchecked:"), u.first.Pos, u.kind, phrase.Count(u.n, "document"))
 	}
 	fmt.Fprintln(&b, r.Summary())
 	_, err := w.Write(b.Bytes())
@@ -76,7 +76,7 @@ func (r *Report) writeUnresolved(b *bytes.Buffer) {
 	}
 
 	if more := len(seen) - maxNotes; more > 0 {
-		fmt.Fprintf(b, "%s: -o json lists %s\n", Note, lang.Count(more, "more unresolved reference"))
+		fmt.Fprintf(b, "%s: -o json lists %s\n", Note, phrase.Count(more, "more unresolved reference"))
 	}
 }
 
@@ -178,7 +178,7 @@ func (r *Report) uncheckedKinds() []uncheckedKind {
 // Summary counts in one line: "12 documents checked, 1 unchecked: 2 errors, 1
 // warning".
 func (r *Report) Summary() string {
-	s := fmt.Sprintf("%s checked, %d unchecked: ", lang.Count(r.Checked(), r.noun()), r.Unchecked())
+	s := fmt.Sprintf("%s checked, %d unchecked: ", phrase.Count(r.Checked(), r.noun()), r.Unchecked())
 	switch {
 	case len(r.Findings) == 0 && r.Failed(r.Strict):
 		return s + "--strict does not allow unchecked documents"
@@ -187,20 +187,20 @@ func (r *Report) Summary() string {
 	case len(r.Findings) == 0:
 		return s + "no problems found"
 	}
-	return s + lang.Count(r.Count(Error), "error") + ", " + lang.Count(r.Count(Warning), "warning")
+	return s + phrase.Count(r.Count(Error), "error") + ", " + phrase.Count(r.Count(Warning), "warning")
 }
 
 // summarizeChange says what is new, and whether that fails the check.
 func (r *Report) summarizeChange() string {
 	text := "no new problems"
 	if len(r.Findings) > 0 {
-		text = lang.Count(r.Count(Error), "new error") + ", " + lang.Count(r.Count(Warning), "new warning")
+		text = phrase.Count(r.Count(Error), "new error") + ", " + phrase.Count(r.Count(Warning), "new warning")
 	}
 	if len(r.Findings) > 0 && !r.Failed(r.Strict) {
 		text += " about what Writ cannot check, which only --strict fails"
 	}
 	if len(r.Inherited) > 0 {
-		text += "; " + lang.Count(len(r.Inherited), "older finding")
+		text += "; " + phrase.Count(len(r.Inherited), "older finding")
 	}
 	return text
 }

@@ -5,6 +5,7 @@ import (
 	"path"
 	"strings"
 
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/lang"
 )
 
@@ -159,8 +160,7 @@ func (w writer) describe(s lang.Symbol) string {
 		for _, v := range s.Values {
 			values = append(values, code(v))
 		}
-		last := len(values) - 1
-		parts = append(parts, strings.Join(values[:last], ", ")+" or "+values[last])
+		parts = append(parts, phrase.JoinOr(values))
 	case s.Type != "" && s.Type != s.Default:
 		parts = append(parts, w.reference(s.Type))
 	case s.Computed:

@@ -1,7 +1,6 @@
 package editor
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"path"
@@ -28,14 +27,8 @@ type openAPI struct {
 }
 
 // generateTypes makes a CUE package for each API group and version.
-func generateTypes() (tree, error) {
-	var api struct {
-		Kinds []struct{ APIVersion, Kind, Schema string }
-		Types map[string]*openAPI
-	}
-	if err := json.Unmarshal(builtin.JSON(), &api); err != nil {
-		return tree{}, fmt.Errorf("decode the built-in schemas: %w", err)
-	}
+func generateTypes() tree {
+	api := builtin.Decode[*openAPI]()
 	constants := map[string]map[string]string{}
 	for _, k := range api.Kinds {
 		constants[k.Schema] = map[string]string{"apiVersion": k.APIVersion, "kind": k.Kind}
@@ -52,7 +45,7 @@ func generateTypes() (tree, error) {
 	for dir, p := range packages {
 		t.files[path.Join(cueTypes, dir, "types_gen.cue")] = p.source()
 	}
-	return t, nil
+	return t
 }
 
 type cuePackage struct {

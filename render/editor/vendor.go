@@ -125,11 +125,7 @@ func generateTrees(module fs.FS, project string, languages []render.Language) (t
 		if !exists(module, cueModule) {
 			addFile(cueModule, "module: \"project.example\"\nlanguage: version: \"v0.14.0\"\n") // the first with error()
 		}
-		types, err := generateTypes()
-		if err != nil {
-			return nil, err
-		}
-		trees = append(trees, copyLibrary("cue", cueLibrary), types)
+		trees = append(trees, copyLibrary("cue", cueLibrary), generateTypes())
 	}
 	if uses(render.Jsonnet, jsonnetLibrary, ".jsonnet", ".libsonnet") {
 		trees = append(trees, copyLibrary("jsonnet", jsonnetLibrary))

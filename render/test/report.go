@@ -75,11 +75,6 @@ func (r *Report) Tests() int {
 	return n
 }
 
-// Failed reports whether a test in the file, or the file itself, failed.
-func (f File) Failed() bool {
-	return len(f.Problems) > 0 || slices.ContainsFunc(f.Cases, func(c Case) bool { return c.Status == Failed })
-}
-
 func (r *runner) report(suites []*suite) *Report {
 	report := &Report{Files: []File{}, reads: r.reads, Evaluations: int(r.evaluations.Load()), Unchecked: slices.Sorted(maps.Keys(r.unchecked))}
 	for _, s := range suites {

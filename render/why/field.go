@@ -3,9 +3,9 @@ package why
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 )
@@ -68,18 +68,11 @@ func inside(v lang.Value, path string) string {
 		for _, f := range v.Fields {
 			names = append(names, f.Name)
 		}
-		return "in " + at + ": " + listed(names)
+		return "in " + at + ": " + phrase.JoinFirst(names, maxListed)
 	case lang.List:
 		return fmt.Sprintf("a list of %d in %s; write [0], or a selector such as [name=web]", len(v.Items), at)
 	}
 	return fmt.Sprintf("a scalar at %s: %s", at, v.AppendJSON(nil))
-}
-
-func listed(names []string) string {
-	if len(names) > maxListed {
-		return strings.Join(names[:maxListed], ", ") + fmt.Sprintf(" and %d more", len(names)-maxListed)
-	}
-	return strings.Join(names, ", ")
 }
 
 // nearField is the path that was probably meant by want, of which all of v up

@@ -7,6 +7,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/internal/shellword"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
@@ -134,11 +135,11 @@ func notFound(all []Rendering, n Name, words kinds) error {
 	case near != "" && near != n.Kind+"/"+n.Name:
 		d.Hint = "did you mean " + near + "?"
 	case len(ofName) > 0 && !kindKnown:
-		d.Hint = "available: " + listed(ofName)
+		d.Hint = "available: " + phrase.JoinFirst(ofName, maxListed)
 	case kindKnown:
-		d.Hint = "documents of that kind: " + listed(ofKind)
+		d.Hint = "documents of that kind: " + phrase.JoinFirst(ofKind, maxListed)
 	default:
-		d.Hint = "available: " + listed(names)
+		d.Hint = "available: " + phrase.JoinFirst(names, maxListed)
 	}
 	return diag.List{d}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 // Result is the outcome of one evaluation. With neither field set, the canary continues.
@@ -98,7 +99,7 @@ func Evaluate(c api.Canary, s State, o Observation, now time.Time) (State, Resul
 	if s.Due = s.Since.Add(timeout - s.Waited); s.Observing {
 		s.Due = s.Since.Add(duration - s.Observed)
 	}
-	s.Message = fmt.Sprintf("canary step %d of %d: %s", s.Step+1, len(steps), cmp.Or(missing, fmt.Sprintf("observing %s for %s", countPods(want), FormatDuration(duration))))
+	s.Message = fmt.Sprintf("canary step %d of %d: %s", s.Step+1, len(steps), cmp.Or(missing, fmt.Sprintf("observing %s for %s", phrase.Count(want, "new pod"), FormatDuration(duration))))
 	return s, Result{}
 }
 
@@ -134,13 +135,6 @@ func FormatDuration(d time.Duration) string {
 	default:
 		return text
 	}
-}
-
-func countPods(n int32) string {
-	if n == 1 {
-		return "1 new pod"
-	}
-	return fmt.Sprintf("%d new pods", n)
 }
 
 func listReady(pods []*corev1.Pod) map[string]int64 {
@@ -196,7 +190,7 @@ func describeUnready(o Observation, ready map[string]int64, want int32) string {
 	if len(ready) >= int(want) {
 		return ""
 	}
-	text := fmt.Sprintf("%d of %s ready", len(ready), countPods(want))
+	text := fmt.Sprintf("%d of %s ready", len(ready), phrase.Count(want, "new pod"))
 	for _, p := range o.Pods {
 		if encoded, err := api.Encode(api.Pod, p.DeepCopy()); err == nil && ready[p.Name] == 0 {
 			return fmt.Sprintf("%s; pod %s: %s", text, p.Name, converge.Of(encoded, converge.View{}).Message)

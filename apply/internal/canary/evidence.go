@@ -97,8 +97,8 @@ func (r Observer) findUnscraped(ctx context.Context, d *appsv1.Deployment, pods 
 
 	up := map[string]bool{}
 	for _, s := range samples {
-		pod := s.Metric[alerting.LabelPod]
-		up[pod] = up[pod] || s.Value[1] == 1
+		pod := string(s.Metric[alerting.LabelPod])
+		up[pod] = up[pod] || s.Value == 1
 	}
 
 	for _, p := range pods {
@@ -159,7 +159,7 @@ func (r Observer) readClock(ctx context.Context) (time.Time, error) {
 	if err != nil || len(samples) == 0 {
 		return time.Now(), err
 	}
-	return time.Unix(int64(samples[0].Value[1]), 0), nil
+	return time.Unix(int64(samples[0].Value), 0), nil
 }
 
 func findStatus(loaded alerting.RuleGroups, rule Rule) (_ *alerting.RuleStatus, interval time.Duration) {

@@ -10,9 +10,10 @@ import (
 	"math"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
+
+	"github.com/prometheus/common/model"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -271,7 +272,7 @@ func (r Observer) queryChecks(ctx context.Context, d *appsv1.Deployment, pods []
 	}
 	values := map[string][]float64{}
 	for _, name := range slices.Sorted(maps.Keys(r.Checks)) {
-		var samples []sample
+		var samples model.Vector
 		expr, err := subject.ScopeToPods(r.Checks[name].Expr, names)
 		if err == nil {
 			samples, err = r.query(ctx, expr, time.Time{})
@@ -280,7 +281,7 @@ func (r Observer) queryChecks(ctx context.Context, d *appsv1.Deployment, pods []
 			return values, fmt.Errorf("check %s: query Prometheus: %w", name, err)
 		}
 		for _, sample := range samples {
-			if v := float64(sample.Value[1]); !math.IsNaN(v) {
+			if v := float64(sample.Value); !math.IsNaN(v) {
 				values[name] = append(values[name], v)
 			}
 		}
@@ -289,29 +290,15 @@ func (r Observer) queryChecks(ctx context.Context, d *appsv1.Deployment, pods []
 }
 
 // query evaluates an expression at a time. Zero means now.
-func (r Observer) query(ctx context.Context, expr string, at time.Time) ([]sample, error) {
+func (r Observer) query(ctx context.Context, expr string, at time.Time) (model.Vector, error) {
 	form := url.Values{"query": {expr}}
 	if !at.IsZero() {
 		form.Set("time", at.Format(time.RFC3339Nano))
 	}
 
-	var data struct{ Result []sample }
+	var data struct{ Result model.Vector }
 	_, err := r.Metrics.QueryPrometheus(ctx, r.Prometheus, "query", form, &data)
 	return data.Result, err
-}
-
-type sample struct {
-	Metric map[string]string
-	Value  [2]sampleField
-}
-
-// sampleField is a sample's time, which is a number, or its value, which is a string.
-type sampleField float64
-
-func (f *sampleField) UnmarshalJSON(text []byte) error {
-	v, err := strconv.ParseFloat(strings.Trim(string(text), `"`), 64)
-	*f = sampleField(v)
-	return err
 }
 
 // listActiveAlerts divides the alerts that count by whether they are older than the pods.

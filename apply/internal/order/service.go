@@ -7,7 +7,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
-	"github.com/writ-dev/writ/apply/internal/serving"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -19,7 +18,7 @@ type service struct {
 	// live is nil for a new Service, and final for a pruned one.
 	live, final *form
 	// bridge, if set, widens the live selector.
-	bridge *serving.Bridge
+	bridge *Bridge
 	// isDelayed says that the final form waits for its backends.
 	isDelayed bool
 	// widensPorts says that a new caller needs a port that only the final form has.

@@ -7,7 +7,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/writ-dev/writ/apply/internal/serving"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -16,7 +15,7 @@ import (
 type Widening struct {
 	Key object.Key
 	// Bridge, if set, makes it select the new pods too.
-	Bridge *serving.Bridge
+	Bridge *Bridge
 	// AddsPorts gives it its new ports. See [AddPorts].
 	AddsPorts bool
 	// IsForHooks says that it must precede the hooks.
@@ -40,7 +39,7 @@ func (s *service) widen() *form {
 	}
 
 	widened := &form{Service: &corev1.Service{ObjectMeta: s.live.ObjectMeta, Spec: s.live.Spec}, only: s.live.only}
-	widened.Spec.Selector = serving.Widen(*s.bridge, s.live.Spec.Selector)
+	widened.Spec.Selector = s.bridge.Widen(s.live.Spec.Selector)
 	return widened
 }
 
@@ -56,7 +55,7 @@ func (g *graph) buildBridge(s *service, served []*version) {
 		return !slices.ContainsFunc(wanted, func(v *version) bool { return !v.labels.Has(name) || v.labels[name] != value })
 	}
 
-	s.bridge = &serving.Bridge{Removed: maps.Clone(s.live.Spec.Selector), Added: map[string]string{}}
+	s.bridge = &Bridge{Removed: maps.Clone(s.live.Spec.Selector), Added: map[string]string{}}
 	maps.DeleteFunc(s.bridge.Removed, isCommon)
 	for _, workload := range listWorkloads(wanted) {
 		if selector := api.WorkloadSelector(workload.Live); selector != nil {

@@ -20,7 +20,7 @@ func (h *Holder) CopySpec() api.ReleaseSpec {
 	// On Kubernetes, an amendment removes the mark of an interrupted commit.
 	if h.HasUnlistedWrites() {
 		spec.Journal.Incomplete = true
-		spec.PendingHooks = PendingRevision
+		spec.PendingHooks = api.PendingRevision
 	}
 	return spec
 }
@@ -55,7 +55,7 @@ func UndoCanary(spec *api.ReleaseSpec, pendingHooks string, isDeleted func(objec
 	spec.Canary = nil
 	spec.PendingHooks = pendingHooks
 
-	if pendingHooks != PendingRevision { // The canary was all that preceded the revision.
+	if pendingHooks != api.PendingRevision { // The canary was all that preceded the revision.
 		spec.Journal = api.ReleaseJournal{Results: spec.Journal.Results}
 		spec.Installing = spec.Installing && pendingHooks != ""
 	}
@@ -97,7 +97,7 @@ func SetResult(j *api.ReleaseJournal, r api.JobResult) {
 // DropPassedJobs removes the results that go without saying: a Job of the current revision
 // that has none has passed.
 func DropPassedJobs(spec *api.ReleaseSpec) {
-	if spec.PendingHooks != PendingRevision {
+	if spec.PendingHooks != api.PendingRevision {
 		DropResults(&spec.Journal, func(r api.JobResult) bool { return r.Phase == "" && r.Verdict == api.VerdictPassed })
 	}
 }
@@ -117,8 +117,7 @@ func (h *Holder) HasUnlistedWrites() bool {
 	}
 
 	interrupted := h.Object.Meta().Annotations[api.AnnotationIncomplete]
-	predatesJournal := h.Spec.PendingHooks == PendingRevision && h.Spec.Journal.Step == ""
-	return interrupted != "" && interrupted != h.Spec.Digest || predatesJournal || h.Spec.Journal.Incomplete
+	return interrupted != "" && interrupted != h.Spec.Digest || h.Spec.Journal.Incomplete
 }
 
 // AnnotationRestartedAt is what 'kubectl rollout restart' sets in a pod template.

@@ -15,9 +15,6 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// PendingRevision is the value of pendingHooks while steps precede the next revision.
-const PendingRevision = "pre-apply"
-
 // Target is what reading a record must know about the type of its cluster.
 type Target struct {
 	IsTransactional bool
@@ -34,6 +31,12 @@ type Holder struct {
 	// Damage says why there are none. LoadPrevious sets both.
 	Previous map[object.Key]object.Object
 	Damage   error
+}
+
+// NewHolder decodes a Release, which may be zero.
+func NewHolder(release object.Object) (*Holder, error) {
+	spec, err := api.DecodeReleaseSpec(release)
+	return &Holder{Object: release, Spec: spec}, err
 }
 
 // Name returns NAMESPACE/NAME.
@@ -59,7 +62,7 @@ func (h *Holder) LoadPrevious(ctx context.Context, c api.Client) error {
 
 // IsIncomplete reports whether the last apply stopped halfway.
 func (h *Holder) IsIncomplete() bool {
-	return h.Spec.PendingHooks == PendingRevision || !h.Object.IsZero() && h.Object.Meta().Annotations[api.AnnotationIncomplete] != ""
+	return h.Spec.PendingHooks == api.PendingRevision || !h.Object.IsZero() && h.Object.Meta().Annotations[api.AnnotationIncomplete] != ""
 }
 
 // Release is the record of one release, with the claims of the others.
@@ -191,20 +194,19 @@ func (r *Release) addReleases(ctx context.Context, c api.Client, items []object.
 			r.Warnings = append(r.Warnings, fmt.Sprintf("release %s is ignored: %s", name, damage))
 		}
 
-		decoded, err := api.Decode[api.Release](item)
+		h, err := NewHolder(item)
 		if err != nil {
 			return err
 		}
 		if isOwn {
-			r.Object, r.Spec = item, decoded.Spec
+			r.Holder = *h
 			continue
 		}
 
-		h := &Holder{Object: item, Spec: decoded.Spec}
 		if item.Namespace() == r.key.Namespace && annotations[AnnotationDamaged] == "" {
 			r.Neighbors = append(r.Neighbors, h)
 		}
-		for _, i := range decoded.Spec.Inventory {
+		for _, i := range h.Spec.Inventory {
 			r.Others[ItemKey(i)] = append(r.Others[ItemKey(i)], h)
 		}
 	}

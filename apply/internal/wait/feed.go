@@ -117,7 +117,8 @@ func (f *feed) wait() { f.group.Wait() }
 func (f *feed) run(ctx context.Context, s *watchScope) {
 	listed, began := false, time.Now()
 	var watchErr error
-	for attempt := 0; ctx.Err() == nil; attempt++ {
+	pause := sleep.NewBackoff(50*time.Millisecond, 2*time.Second)
+	for ctx.Err() == nil {
 		items, revision, err := f.list(ctx, s)
 		switch {
 		case err == nil:
@@ -139,7 +140,7 @@ func (f *feed) run(ctx context.Context, s *watchScope) {
 		case ctx.Err() == nil:
 			f.send(ctx, update{scope: s, failure: err})
 		}
-		sleep.For(ctx, min(50*time.Millisecond<<min(attempt, 6), 2*time.Second))
+		pause.Wait(ctx)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 const (
@@ -36,10 +37,8 @@ func (i *issuer) awaitNodes(ctx context.Context, r *request, thumbprint string) 
 			}
 		}
 
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, probePause) {
 			return unprepared
-		case <-time.After(probePause):
 		}
 	}
 }

@@ -138,7 +138,7 @@ func (m *Member) transferImage(ctx context.Context, peer consensus.Member, f ima
 // SyncImages fetches the uploads that this server lacks and removes those that are
 // no longer needed, until ctx ends.
 func (m *Member) SyncImages(ctx context.Context) error {
-	for pause := 100 * time.Millisecond; sleep.For(ctx, pause); pause = min(2*pause, imageSyncPeriod) {
+	for pause := sleep.NewBackoff(100*time.Millisecond, imageSyncPeriod); pause.Wait(ctx); {
 		if err := m.syncImagesOnce(ctx); err != nil && ctx.Err() == nil {
 			m.o.Logger.Warn("synchronize the uploaded images", "error", err)
 		}

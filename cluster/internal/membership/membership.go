@@ -117,7 +117,7 @@ func (m *Member) StepDown() {
 // requests, and false when ctx ends.
 func (m *Member) AwaitReady(ctx context.Context) bool {
 	self := m.o.Node.Self()
-	for pause := time.Millisecond; sleep.For(ctx, pause); pause = min(2*pause, pollInterval) {
+	for pause := sleep.NewBackoff(time.Millisecond, pollInterval); pause.Wait(ctx); {
 		leader, _ := m.o.Node.Leader()
 		voter := slices.ContainsFunc(m.o.Node.Members(), func(p consensus.Member) bool { return p.ID == self.ID && p.Voter })
 		if m.serving.Load() != nil || voter && leader.ID != "" && leader.ID != self.ID {

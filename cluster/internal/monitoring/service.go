@@ -29,6 +29,7 @@ import (
 	"github.com/writ-dev/writ/cluster/internal/series"
 	"github.com/writ-dev/writ/cluster/store"
 	"github.com/writ-dev/writ/internal/fair"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 const (
@@ -107,12 +108,10 @@ func (s *Service) Run(ctx context.Context) error {
 	// Evenly spaced times compress best. The first round waits for the agents to start.
 	for at := time.Now().Add(s.o.Interval / 2); ; at = time.Now() {
 		at = at.Truncate(s.o.Interval).Add(s.o.Interval)
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, time.Until(at)) {
 			return nil
-		case <-time.After(time.Until(at)):
-			s.runRound(ctx, at.UTC())
 		}
+		s.runRound(ctx, at.UTC())
 	}
 }
 

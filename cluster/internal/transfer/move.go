@@ -18,6 +18,7 @@ import (
 	"github.com/writ-dev/writ/cluster/registry"
 	"github.com/writ-dev/writ/cluster/volume"
 	"github.com/writ-dev/writ/internal/podstate"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // A move has these steps, each of which can be repeated by the next leader:
@@ -281,10 +282,8 @@ func (b *batch) evictPods(ctx context.Context) error {
 				return fmt.Errorf("evict pod %s/%s: %v", p.Namespace, p.Name, why)
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, evictionPoll) {
 			return ctx.Err()
-		case <-time.After(evictionPoll):
 		}
 	}
 }

@@ -7,12 +7,12 @@ import (
 	"maps"
 	"net/http"
 	"time"
+	"uuid"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/uuid"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
@@ -59,7 +59,7 @@ func (t Volumes) createKeptClaim(ctx context.Context, v *corev1.PersistentVolume
 	}
 
 	kept := &corev1.PersistentVolume{Spec: *v.Spec.DeepCopy(), ObjectMeta: metav1.ObjectMeta{
-		Name:        "pvc-" + string(uuid.NewUUID()),
+		Name:        "pvc-" + uuid.NewV4().String(),
 		Annotations: map[string]string{volume.ProvisionedByAnnotation: volume.Provisioner, volume.AwaitsAnnotation: v.Name},
 	}}
 	kept.Spec.Local = &corev1.LocalVolumeSource{Path: volume.PathPrefix + kept.Name}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 const (
@@ -130,9 +132,7 @@ func (s *spool) copyLive(ctx context.Context) error {
 		previous = size
 
 		if s.deferredBytes > smallPassBytes {
-			select {
-			case <-time.After(s.settleTime):
-			case <-ctx.Done():
+			if !sleep.For(ctx, s.settleTime) {
 				return ctx.Err()
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // Fabric is the network of one node. All methods are safe for concurrent use.
@@ -302,7 +303,8 @@ func (f *Fabric) Program(s State) error {
 // about to ask, and a server that ends would answer with a reset. Connections
 // older than recent are not waited for.
 func (f *Fabric) AwaitAnswers(ctx context.Context, ip netip.Addr, recent time.Duration) error {
-	for pause := time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
+	pause := sleep.NewBackoff(time.Millisecond, 100*time.Millisecond)
+	for {
 		serves, err := f.tracks.serves(ip, time.Now().Add(-recent))
 		if err != nil {
 			return fmt.Errorf("look for connections to %s: %w", ip, err)
@@ -310,9 +312,7 @@ func (f *Fabric) AwaitAnswers(ctx context.Context, ip netip.Addr, recent time.Du
 		if !serves {
 			return nil
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !pause.Wait(ctx) {
 			return ctx.Err()
 		}
 	}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // podLink is the name of the link inside a pod.
@@ -139,7 +141,8 @@ const carrierTime = 5 * time.Second
 func awaitCarrier(ctx context.Context, h *netlink.Handle, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, carrierTime)
 	defer cancel()
-	for pause := 20 * time.Microsecond; ; pause = min(2*pause, 5*time.Millisecond) {
+	pause := sleep.NewBackoff(20*time.Microsecond, 5*time.Millisecond)
+	for {
 		link, err := h.LinkByName(name)
 		if err != nil {
 			return err
@@ -147,9 +150,7 @@ func awaitCarrier(ctx context.Context, h *netlink.Handle, name string) error {
 		if link.Attrs().OperState == netlink.OperUp {
 			return nil
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !pause.Wait(ctx) {
 			return fmt.Errorf("wait for carrier on %s, which is %s: %w", name, link.Attrs().OperState, ctx.Err())
 		}
 	}

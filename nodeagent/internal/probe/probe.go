@@ -25,6 +25,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/writ-dev/writ/internal/capped"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // maxOutput bounds what is kept of a body or a command's output, in bytes.
@@ -85,12 +86,10 @@ func Handle(ctx context.Context, h corev1.LifecycleHandler, t Target) error {
 	case h.Exec != nil:
 		return execCommand(ctx, h.Exec, t)
 	case h.Sleep != nil:
-		select {
-		case <-time.After(time.Duration(h.Sleep.Seconds) * time.Second):
-			return nil
-		case <-ctx.Done():
+		if !sleep.For(ctx, time.Duration(h.Sleep.Seconds)*time.Second) {
 			return ctx.Err()
 		}
+		return nil
 	}
 	return errors.New("unsupported probe type")
 }

@@ -22,6 +22,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
 	grpcstatus "google.golang.org/grpc/status"
+
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 const (
@@ -102,12 +104,7 @@ func retryUnavailable(ctx context.Context, method string, request, reply any, co
 
 // pause waits before a retry, and reports whether ctx allows one.
 func pause(ctx context.Context) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(retryPause):
-		return true
-	}
+	return sleep.For(ctx, retryPause)
 }
 
 func ignoreNotFound(err error) error {

@@ -26,7 +26,6 @@ import (
 type pod struct {
 	id, dir, hostname string
 	cgroup            cgroup.Group
-	labels            map[string]string
 	netNS             *os.File
 	// mu serializes changes: the shared shim starts with the first task and ends
 	// with the last.
@@ -96,9 +95,6 @@ func (p *pod) create(c runtime.SandboxConfig, pids int64) error {
 		limits.Pids = &specs.LinuxPids{Limit: &pids}
 	}
 	err := errors.Join(p.cgroup.Create(limits), setup.WriteEtcFiles(p.dir, c), setup.MountMemory(p.mountPath("shm"), setup.ShmSize, 0o1777))
-	if err == nil && len(options.Labels) > 0 {
-		err = writeState(filepath.Join(p.dir, labelsFile), options.Labels)
-	}
 	if err != nil {
 		return err
 	}
@@ -132,7 +128,7 @@ func (r *Runtime) loadPod(p *pod) error {
 		}
 		return err
 	})
-	if err := errors.Join(err, readState(filepath.Join(p.dir, labelsFile), &p.labels), p.cgroup.Thaw()); err != nil {
+	if err := errors.Join(err, p.cgroup.Thaw()); err != nil {
 		return err
 	}
 	if p.netNS, err = os.Open(p.namespacePath("net")); err != nil {
@@ -220,7 +216,7 @@ func (r *Runtime) ListSandboxes(context.Context) (list []runtime.SandboxStatus, 
 	defer r.mu.Unlock()
 	for _, id := range slices.Sorted(maps.Keys(r.pods)) {
 		p := r.pods[id]
-		list = append(list, runtime.SandboxStatus{ID: id, NetNSPath: p.namespacePath("net"), Labels: maps.Clone(p.labels)})
+		list = append(list, runtime.SandboxStatus{ID: id, NetNSPath: p.namespacePath("net")})
 	}
 	return list, nil
 }

@@ -27,7 +27,6 @@ import (
 const (
 	stateDir     = "containerd"
 	settingsFile = "settings.json"
-	labelsFile   = "labels.json"
 	// stateVersion covers the directory's layout, record and the logger's FIFOs.
 	stateVersion = 1
 	// recordLabel holds a container's record in containerd.

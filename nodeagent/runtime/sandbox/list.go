@@ -18,7 +18,7 @@ func (r *Runtime) ListSandboxes(context.Context) ([]runtime.SandboxStatus, error
 	var list []runtime.SandboxStatus
 	for _, id := range slices.Sorted(maps.Keys(r.pods)) {
 		if p := r.pods[id]; isClosed(p.ready) && p.netNS >= 0 {
-			list = append(list, runtime.SandboxStatus{ID: id, NetNSPath: p.procDir + "/ns/net", Labels: maps.Clone(p.labels)})
+			list = append(list, runtime.SandboxStatus{ID: id, NetNSPath: p.procDir + "/ns/net"})
 		}
 	}
 	return list, nil

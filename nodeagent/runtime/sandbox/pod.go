@@ -5,7 +5,6 @@ package sandbox
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"sync"
 
@@ -26,7 +25,6 @@ type pod struct {
 	// netNS, labels and procDir, the thread's directory in /proc, are set before
 	// ready closes.
 	netNS   int
-	labels  map[string]string
 	procDir string
 	// work is done by the thread, one at a time.
 	work chan func()
@@ -51,7 +49,6 @@ func (p *pod) start(c runtime.SandboxConfig) error {
 	if c.Options != nil {
 		options = *c.Options
 	}
-	p.labels = maps.Clone(options.Labels)
 	result := make(chan error)
 	setup.OnThread(func() {
 		defer close(p.ended)

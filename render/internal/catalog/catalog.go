@@ -58,7 +58,7 @@ func New(documents, definitions []render.Document) Catalog {
 
 var listBuiltin = sync.OnceValue(func() (c Catalog) {
 	for _, k := range schema.Kinds() {
-		c = append(c, Kind{k.Group(), path.Base(k.APIVersion), k.Kind, k.Fields})
+		c = append(c, Kind{k.Group(), path.Base(k.APIVersion), k.Kind, func() *structural.Schema { return schema.Fields(k) }})
 	}
 	for _, k := range api.Kinds {
 		if _, ok := c.find(k.APIVersion(), k.Kind); !ok {

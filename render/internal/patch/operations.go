@@ -10,6 +10,7 @@ import (
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/lang"
 )
 
@@ -130,7 +131,7 @@ func describeFailure(document, operation lang.Value, pointer string) error {
 
 	hint := "correct the path, or add its parent first"
 	if parent.Kind == lang.List {
-		hint = "the list has " + lang.Count(len(parent.Items), "item") + "; the first is 0, and - appends"
+		hint = "the list has " + phrase.Count(len(parent.Items), "item") + "; the first is 0, and - appends"
 	}
 
 	var names []string

@@ -21,21 +21,7 @@ type schema struct {
 	Default json.RawMessage `json:"default"`
 }
 
-// catalog holds the schemas of Kubernetes' kinds.
-type catalog struct {
-	Kinds []struct {
-		APIVersion string `json:"apiVersion"`
-		Kind       string `json:"kind"`
-		Schema     string `json:"schema"`
-	} `json:"kinds"`
-	Types map[string]schema `json:"types"`
-}
-
-var loadCatalog = sync.OnceValue(func() catalog {
-	var c catalog
-	_ = json.Unmarshal(builtin.JSON(), &c) // it is built in, and tested
-	return c
-})
+var loadCatalog = sync.OnceValue(builtin.Decode[schema])
 
 // findSchema returns the zero schema for a custom kind.
 func findSchema(id identity) schema {

@@ -173,24 +173,6 @@ func (x *Index) Check(i int) (warnings, unresolved []api.Problem) {
 	return warnings, unresolved
 }
 
-// ListUnresolved returns the paths of a document's dangling references, whether or
-// not there is evidence of a mistake.
-func (x *Index) ListUnresolved(i int) (paths []string) {
-	d := x.documents[i]
-	if !x.hasNamespace(d.key.Namespace) {
-		paths = append(paths, namespacePath)
-	}
-	if d.chart != nil && !x.hasNamespace(d.chart.namespace) {
-		paths = append(paths, destinationPath)
-	}
-	for _, l := range x.listLinks(d) {
-		if !l.isResolved() {
-			paths = append(paths, l.path)
-		}
-	}
-	return paths
-}
-
 // ListScaled returns the workloads that HorizontalPodAutoscalers scale, with their names.
 func (x *Index) ListScaled() map[object.Key]string {
 	scaled := map[object.Key]string{}

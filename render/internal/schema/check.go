@@ -8,6 +8,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/builtin"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/structural"
 )
@@ -21,7 +22,7 @@ type Result struct {
 
 // Check tells what is wrong with a document of a built-in kind. The rules are
 // applied only when the fields have the right names and types.
-func Check(k Kind, o object.Object) Result {
+func Check(k builtin.Kind, o object.Object) Result {
 	if k.Removed != "" {
 		message := fmt.Sprintf("%s %s is not served since Kubernetes %s", k.APIVersion, k.Kind, k.Removed)
 		return Result{Problems: []api.Problem{{Code: CodeRemoved, Path: ".apiVersion", Message: message, Hint: instead(k)}}}
@@ -53,7 +54,7 @@ func CheckMeta(kind string, namespaced bool, o object.Object) Result {
 	return Result(admission.ValidateForKubernetes(api.Kind{Kind: kind, Namespaced: namespaced, Custom: true}, o))
 }
 
-func instead(k Kind) string {
+func instead(k builtin.Kind) string {
 	if k.Replacement == "" {
 		return ""
 	}

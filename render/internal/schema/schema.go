@@ -11,7 +11,6 @@
 package schema
 
 import (
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
@@ -24,24 +23,6 @@ import (
 	"github.com/writ-dev/writ/cluster/structural"
 )
 
-// Kind is one version of a built-in kind.
-type Kind struct {
-	APIVersion string `json:"apiVersion"`
-	Kind       string `json:"kind"`
-	Namespaced bool   `json:"namespaced"`
-	// Deprecated and Removed are the Kubernetes releases that deprecated or
-	// removed it, such as "1.25"; Replacement is the apiVersion to use instead,
-	// and a kind where it is another one. They are empty otherwise.
-	Deprecated  string `json:"deprecated"`
-	Removed     string `json:"removed"`
-	Replacement string `json:"replacement"`
-
-	Ref string `json:"schema"`
-}
-
-// Group is the API group, empty for the core group.
-func (k Kind) Group() string { return group(k.APIVersion) }
-
 func group(apiVersion string) string {
 	g, _, ok := strings.Cut(apiVersion, "/")
 	if !ok {
@@ -50,54 +31,42 @@ func group(apiVersion string) string {
 	return g
 }
 
-// catalog is the data, decoded on first use: a command that checks nothing
-// should not pay for it.
-type catalog struct {
-	kinds map[string]Kind
-	list  []Kind
-}
-
-var load = sync.OnceValue(func() *catalog {
-	var file struct {
-		Kinds []Kind `json:"kinds"`
+// indexKinds runs on first use: a command that checks nothing should not pay for it.
+var indexKinds = sync.OnceValue(func() map[string]builtin.Kind {
+	index := map[string]builtin.Kind{}
+	for _, k := range builtin.Kinds() {
+		index[k.APIVersion+" "+k.Kind] = k
 	}
-	if err := json.Unmarshal(builtin.JSON(), &file); err != nil {
-		panic("schema: kubernetes.json: " + err.Error())
-	}
-	c := &catalog{kinds: map[string]Kind{}, list: file.Kinds}
-	for _, k := range file.Kinds {
-		c.kinds[k.APIVersion+" "+k.Kind] = k
-	}
-	return c
+	return index
 })
 
 // Lookup finds a built-in kind, or one that Kubernetes no longer has.
-func Lookup(apiVersion, kind string) (Kind, bool) {
-	k, ok := load().kinds[apiVersion+" "+kind]
+func Lookup(apiVersion, kind string) (builtin.Kind, bool) {
+	k, ok := indexKinds()[apiVersion+" "+kind]
 	return k, ok
 }
 
 // Kinds are the built-in kinds that Kubernetes has, sorted by apiVersion.
-func Kinds() []Kind {
-	return slices.DeleteFunc(slices.Clone(load().list), func(k Kind) bool { return k.Removed != "" })
+func Kinds() []builtin.Kind {
+	return slices.DeleteFunc(slices.Clone(builtin.Kinds()), func(k builtin.Kind) bool { return k.Removed != "" })
 }
 
 // IsRemoved reports whether Kubernetes has removed some version of a kind.
 func IsRemoved(kind string) bool {
-	return slices.ContainsFunc(load().list, func(k Kind) bool { return k.Kind == kind && k.Removed != "" })
+	return slices.ContainsFunc(builtin.Kinds(), func(k builtin.Kind) bool { return k.Kind == kind && k.Removed != "" })
 }
 
 // Builtin reports whether all kinds of an API group are Kubernetes' own.
 func Builtin(group string) bool {
-	return slices.ContainsFunc(load().list, func(k Kind) bool { return k.Group() == group })
+	return slices.ContainsFunc(builtin.Kinds(), func(k builtin.Kind) bool { return k.Group() == group })
 }
 
 // Fields is the schema of the kind's documents, nil for a removed kind.
-func (k Kind) Fields() *structural.Schema {
-	if k.Ref == "" {
+func Fields(k builtin.Kind) *structural.Schema {
+	if k.Schema == "" {
 		return nil
 	}
-	return admission.TypeSchema(k.Ref)
+	return admission.TypeSchema(k.Schema)
 }
 
 // Metadata is the schema of the metadata of every kind.

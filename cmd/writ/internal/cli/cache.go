@@ -9,7 +9,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
-	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/render/cache"
 )
 
@@ -52,7 +52,7 @@ Results are encrypted. The key is cache.key in $XDG_STATE_HOME/writ, by default
 					Revisions int `json:"revisions"`
 				}{s, revisions})
 			}
-			_, err = fmt.Fprintf(a.out, "%s: %d entries, %.1f MiB of %d\n%s: %s\n", s.Dir, s.Entries, float64(s.Bytes)/(1<<20), cache.MaxSize>>20, trees, lang.Count(revisions, "Git revision"))
+			_, err = fmt.Fprintf(a.out, "%s: %d entries, %.1f MiB of %d\n%s: %s\n", s.Dir, s.Entries, float64(s.Bytes)/(1<<20), cache.MaxSize>>20, trees, phrase.Count(revisions, "Git revision"))
 			return err
 		},
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
-	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/render/importer"
 )
 
@@ -80,10 +80,10 @@ func (a *app) printImport(dir string, r *importer.Result) {
 		a.ui.Step("missing", "%s", terminal.Sanitize(missing))
 	}
 
-	documents := lang.Count(r.Documents, "document")
+	documents := phrase.Count(r.Documents, "document")
 	switch {
 	case len(r.Missing) > 0:
-		a.ui.Step("partial", "%s renders %s, but lacks %s that its services need, listed above as missing", dir, documents, lang.Count(len(r.Missing), "setting"))
+		a.ui.Step("partial", "%s renders %s, but lacks %s that its services need, listed above as missing", dir, documents, phrase.Count(len(r.Missing), "setting"))
 	case r.Compose:
 		a.ui.Step("verified", "%s renders %s  %.19s", dir, documents, r.Digest)
 	default:

@@ -10,7 +10,7 @@ import (
 	"github.com/writ-dev/writ/apply/review"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy/compare"
-	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 )
@@ -115,6 +115,6 @@ func (a *app) printRefactoring(r compare.Refactoring, base, output string) error
 	if n := len(r.Differences); n > 0 {
 		return fmt.Errorf("documents differ from %s: %d changed, %d added, %d removed", base, changed, n-changed-removed, removed)
 	}
-	fmt.Fprintf(a.out, "no change: %s in %s, as in %s\n", lang.Count(r.Documents, "document"), lang.Count(r.Environments, "environment"), base)
+	fmt.Fprintf(a.out, "no change: %s in %s, as in %s\n", phrase.Count(r.Documents, "document"), phrase.Count(r.Environments, "environment"), base)
 	return nil
 }

@@ -23,8 +23,8 @@ func (s *server) readCanary(ctx context.Context, r request) (view, error) {
 		if err != nil {
 			return v, err
 		}
-		if release, err := api.Decode[api.Release](stored); err == nil && release.Spec.Canary.HasFailed(r.Key) {
-			c := release.Spec.Canary
+		if spec, err := api.DecodeReleaseSpec(stored); err == nil && spec.Canary.HasFailed(r.Key) {
+			c := spec.Canary
 			v.addRow(cell{Text: "Failed", Class: "dim"}, cell{Text: c.Failure, Detail: formatAge(c.FailedAt.Time).Text, Class: toneBad})
 		}
 	}

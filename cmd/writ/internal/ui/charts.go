@@ -3,16 +3,16 @@ package ui
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"math"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
+
+	"github.com/prometheus/common/model"
 
 	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
@@ -81,26 +81,18 @@ func (s *server) readCharts(ctx context.Context, r request) (v view, err error) 
 
 // fillChart sets the columns that uPlot takes, from the first sample on.
 func (s *server) fillChart(ctx context.Context, c *chart, query url.Values, end, step int64) error {
-	type series struct {
-		Metric map[string]string
-		Values [][2]json.RawMessage
-	}
-	var data struct{ Result []series }
+	var data struct{ Result model.Matrix }
 	warnings, err := s.queryPrometheus(ctx, "query_range", query, &data)
 	if err != nil {
 		return err
 	}
-	parse := func(raw json.RawMessage) float64 {
-		f, _ := strconv.ParseFloat(strings.Trim(string(raw), `"`), 64) // Prometheus formats them
-		return f
-	}
-	all := slices.DeleteFunc(data.Result, func(x series) bool { return len(x.Values) == 0 })
+	all := slices.DeleteFunc(data.Result, func(x *model.SampleStream) bool { return len(x.Values) == 0 })
 	if c.Note = strings.Join(warnings, "; "); len(all) == 0 {
 		c.Note = cmp.Or(c.Note, "No samples in this range.")
 		return nil
 	} else if len(all) > maxChartSeries {
-		slices.SortStableFunc(all, func(a, b series) int {
-			return cmp.Compare(parse(b.Values[len(b.Values)-1][0]), parse(a.Values[len(a.Values)-1][0]))
+		slices.SortStableFunc(all, func(a, b *model.SampleStream) int {
+			return cmp.Compare(b.Values[len(b.Values)-1].Timestamp, a.Values[len(a.Values)-1].Timestamp)
 		})
 		c.Note, all = fmt.Sprintf("The latest %d of %d series. %s", maxChartSeries, len(all), c.Note), all[:maxChartSeries]
 	}
@@ -112,15 +104,15 @@ func (s *server) fillChart(ctx context.Context, c *chart, query url.Values, end,
 	for _, x := range all {
 		column := make([]*float64, chartSteps+1)
 		for _, sample := range x.Values {
-			i, value := chartSteps-int(math.Round((float64(end)-parse(sample[0]))/float64(step))), parse(sample[1])
+			i, value := chartSteps-int(math.Round(float64(end-sample.Timestamp.Unix())/float64(step))), float64(sample.Value)
 			if i >= 0 && i <= chartSteps && !math.IsNaN(value) && !math.IsInf(value, 0) {
 				column[i], first = &value, min(first, i)
 			}
 		}
 		var name []string
 		for _, label := range slices.Sorted(maps.Keys(x.Metric)) {
-			if !slices.Contains([]string{"__name__", "namespace", "workload", "workload_kind", "node", "instance", "job"}, label) {
-				name = append(name, x.Metric[label])
+			if !slices.Contains([]model.LabelName{"__name__", "namespace", "workload", "workload_kind", "node", "instance", "job"}, label) {
+				name = append(name, string(x.Metric[label]))
 			}
 		}
 		names, columns = append(names, cmp.Or(strings.Join(name, " "), "all")), append(columns, column)

@@ -12,6 +12,7 @@ import (
 	"github.com/writ-dev/writ/cluster/backuprecord"
 	"github.com/writ-dev/writ/cluster/health"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/status"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 // buildClusterPage shows the report of writ status.
@@ -73,7 +74,7 @@ func showFindings(r health.Report) view {
 		v.addNote("%d more are beyond the first %d of their kind.", omitted, health.MaxPerArea)
 	}
 	if r.OtherAlerts > 0 {
-		v.addNote("The page Workloads lists %s below critical severity.", health.FormatCount(r.OtherAlerts, "alert"))
+		v.addNote("The page Workloads lists %s below critical severity.", phrase.Count(r.OtherAlerts, "alert"))
 	}
 	return v
 }

@@ -1,6 +1,8 @@
 # Prints the URI, with its user name and password, that a consumer gets for a Dependency.
 #
 #	sh login.sh NAMESPACE DEPENDENCY POD-SELECTOR
+#
+# The last word of DEPENDENCY is the name of its binding.
 set -eu
 
 if [ "$TARGET" = kube ]; then
@@ -20,4 +22,4 @@ echo '{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "n1"}, "spec": {
 	kubectl create --raw "/api/v1/namespaces/$1/pods/$name/binding" -f - >&2
 
 kubectl --as system:node:n1 --as-group system:nodes get --raw "/writ/v1/binding-files/$1/$name?uid=$uid&variables=true" |
-	sed -n 's|.*/uri":"\([^"]*\)".*|\1|p' | grep .
+	grep -o "${2##*-}/uri\":\"[^\"]*" | cut -d '"' -f 3 | grep .

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-jsonnet/ast"
 	"github.com/google/go-jsonnet/toolutils"
 
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/jsonnet/internal/syntax"
@@ -205,7 +206,7 @@ func summarize(v value) string {
 	case *text:
 		return string(appendQuoted(nil, x.String()))
 	case *array:
-		return "[" + lang.Count(len(x.items), "element") + "]"
+		return "[" + phrase.Count(len(x.items), "element") + "]"
 	case *object:
 		names := x.listNames(true)
 		if len(names) > maxNames {

@@ -19,6 +19,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/writ-dev/writ/internal/sleep"
 	"github.com/writ-dev/writ/nodeagent/runtime/internal/cgroup"
 )
 
@@ -134,10 +135,7 @@ func (o *Output) Copy(ctx context.Context, stdout, stderr io.Writer) {
 		if _, err := os.Stat(source); err != nil {
 			return
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		sleep.For(ctx, pause)
 		if ctx.Err() != nil {
 			return
 		}

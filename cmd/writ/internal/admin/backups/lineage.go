@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"uuid"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/uuid"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/server"
@@ -79,6 +79,6 @@ func (r *restorer) formatSource(saved server.BackupVolume) string {
 
 // recordLineage notes on a volume that it has received the saved data.
 func (r *restorer) recordLineage(ctx context.Context, name string, saved server.BackupVolume) error {
-	source := fmt.Sprintf("%s from %s@%d as %s", r.formatSource(saved), findDataID(saved.Volume), r.result.Revision, uuid.NewUUID())
+	source := fmt.Sprintf("%s from %s@%d as %s", r.formatSource(saved), findDataID(saved.Volume), r.result.Revision, uuid.NewV4())
 	return r.annotate(ctx, api.PersistentVolume.Key("", name), volume.SourceAnnotation, source)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/backuprecord"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 const (
@@ -270,10 +271,7 @@ func awaitTime(ctx context.Context, t time.Time) bool {
 	defer cancel()
 
 	for time.Now().Before(t) && ctx.Err() == nil {
-		select {
-		case <-ctx.Done():
-		case <-time.After(clockCheck):
-		}
+		sleep.For(ctx, clockCheck)
 	}
 	return !errors.Is(ctx.Err(), context.Canceled)
 }

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"uuid"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/uuid"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
@@ -252,7 +252,7 @@ func (r *restorer) buildClaim(ctx context.Context, saved server.BackupVolume, na
 	}
 
 	v := &corev1.PersistentVolume{Spec: *saved.Volume.Spec.DeepCopy(), ObjectMeta: metav1.ObjectMeta{
-		Name:        restoredPrefix + string(uuid.NewUUID()),
+		Name:        restoredPrefix + uuid.NewV4().String(),
 		Annotations: map[string]string{volume.SourceAnnotation: r.formatSource(saved)},
 	}}
 	return v, linkClaim(v, node, name, saved.ClaimObject), nil

@@ -15,6 +15,7 @@ import (
 	"github.com/writ-dev/writ/cluster/volume"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/internal/podstate"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // awaitEarlierMoves keeps a repeated drain from succeeding while the pods of the last one are down.
@@ -57,10 +58,8 @@ func (d *drainer) awaitPods(ctx context.Context, copied *corev1.PersistentVolume
 			return fmt.Errorf("%s was copied, but its pods are not ready after %s: %s\nnode %s stays cordoned; run this command again to keep waiting, or uncordon it and move the volume back",
 				volume.Describe(copied), d.o.Timeout, terminal.Sanitize(obstacle), d.result.Node)
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, pollInterval) {
 			return ctx.Err()
-		case <-time.After(pollInterval):
 		}
 	}
 }

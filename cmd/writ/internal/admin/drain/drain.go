@@ -18,6 +18,7 @@ import (
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/internal/podstate"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 const pollInterval = 250 * time.Millisecond
@@ -103,10 +104,8 @@ func Run(ctx context.Context, ui *terminal.Printer, c *client.Client, node strin
 		if o.Timeout > 0 && time.Since(start) > o.Timeout {
 			return d.result, fmt.Errorf("node %s was not drained within %s and stays cordoned:\n  %s", node, o.Timeout, strings.Join(remaining, "\n  "))
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, pollInterval) {
 			return d.result, ctx.Err()
-		case <-time.After(pollInterval):
 		}
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -18,6 +17,7 @@ import (
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/volume"
 	"github.com/writ-dev/writ/internal/podstate"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // listVolumes returns the volumes that are tied to the node and hold data to keep.
@@ -154,10 +154,8 @@ func (d *drainer) awaitMove(ctx context.Context, name string) error {
 		default:
 			return errors.New(cmp.Or(v.Annotations[volume.MoveErrorAnnotation], "the move was cancelled"))
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, pollInterval) {
 			return ctx.Err()
-		case <-time.After(pollInterval):
 		}
 	}
 }

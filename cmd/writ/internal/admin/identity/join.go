@@ -44,7 +44,8 @@ func (id *Identity) waitForCertificate(ctx context.Context) error {
 	}
 
 	var reported time.Time
-	for pause := 100 * time.Millisecond; ; pause = min(2*pause, maxPause) {
+	pause := sleep.NewBackoff(100*time.Millisecond, maxPause)
+	for {
 		attempt, cancel := context.WithTimeout(ctx, timeout)
 		err := id.obtainCertificate(attempt, true)
 		cancel()
@@ -78,7 +79,7 @@ func (id *Identity) waitForCertificate(ctx context.Context) error {
 
 		id.Address = id.o.Address // routes may still be coming up
 		timeout = joinTimeout
-		if !sleep.For(ctx, pause) {
+		if !pause.Wait(ctx) {
 			return ctx.Err()
 		}
 	}

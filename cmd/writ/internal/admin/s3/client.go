@@ -26,6 +26,8 @@ import (
 
 	"github.com/aws/smithy-go/aws-http-auth/sigv4"
 	v4 "github.com/aws/smithy-go/aws-http-auth/v4"
+
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 const (
@@ -65,7 +67,7 @@ type request struct {
 
 // retry repeats attempt while it fails for a reason that may pass.
 func (c *Client) retry(ctx context.Context, attempt func() error) error {
-	delay := firstRetryDelay
+	pause := sleep.NewBackoff(firstRetryDelay, maxRetryDelay)
 	for n := 1; ; n++ {
 		err := attempt()
 		if err == nil {
@@ -78,12 +80,9 @@ func (c *Client) retry(ctx context.Context, attempt func() error) error {
 			return err
 		}
 
-		select {
-		case <-ctx.Done():
+		if !pause.Wait(ctx) {
 			return ctx.Err()
-		case <-time.After(delay):
 		}
-		delay = min(2*delay, maxRetryDelay)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
-	"github.com/writ-dev/writ/lang"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/render/project"
 )
 
@@ -64,7 +64,7 @@ func (v *Value) FormatSaving() string {
 	if v.Saving == 0 {
 		return ""
 	}
-	return formatSigned(v.Field, v.Saving) + " in " + lang.Count(v.Pods, "pod")
+	return formatSigned(v.Field, v.Saving) + " in " + phrase.Count(v.Pods, "pod")
 }
 
 func formatSigned(f Field, amount int64) string {
@@ -88,10 +88,8 @@ func (r *Report) buildTables() (summary string, tables []table) {
 	saved := map[Field]int64{}
 	for _, v := range r.Values {
 		name, reason := v.Namespace+"/"+v.Workload, string(v.State)+": "+v.Reason
-		if n := len(v.SharedWith); n > 5 {
-			reason += fmt.Sprintf(" (%s and %d more)", strings.Join(v.SharedWith[:5], ", "), n-5)
-		} else if n > 0 {
-			reason += " (" + strings.Join(v.SharedWith, ", ") + ")"
+		if len(v.SharedWith) > 0 {
+			reason += " (" + phrase.JoinFirst(v.SharedWith, 5) + ")"
 		}
 		row := []string{name, v.Container, string(v.Field), v.Current, v.Proposed, v.FormatSaving(), v.Evidence, v.Source.String()}
 		switch {
@@ -106,7 +104,7 @@ func (r *Report) buildTables() (summary string, tables []table) {
 			kept.rows = append(kept.rows, append(slices.Delete(row, 4, 6), reason))
 		}
 	}
-	summary = fmt.Sprintf("%s %s, %d to edit by hand, %d unchanged.", lang.Count(len(changes.rows)-1, "value"), strings.ToLower(changes.title), len(manual.rows)-1, len(kept.rows)-1)
+	summary = fmt.Sprintf("%s %s, %d to edit by hand, %d unchanged.", phrase.Count(len(changes.rows)-1, "value"), strings.ToLower(changes.title), len(manual.rows)-1, len(kept.rows)-1)
 	if len(changes.rows) > 1 {
 		summary += fmt.Sprintf(" Saving in requests: %s of CPU and %s of memory. Rendering all environments again shows no other change.",
 			formatSigned(CPURequest, saved[CPURequest]), formatSigned(MemoryRequest, saved[MemoryRequest]))

@@ -2,13 +2,13 @@ package recommend
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"math"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
+
+	"github.com/prometheus/common/model"
 
 	"github.com/writ-dev/writ/cluster/alerting"
 	"github.com/writ-dev/writ/cluster/api"
@@ -87,19 +87,12 @@ func (q *queries) read(ctx context.Context, expr string, span, step time.Duratio
 	samples := map[string][]sample{}
 	for start := q.Now.Add(step - span); !start.After(q.Now) && q.err == nil; start = start.Add(time.Duration(maxSteps) * step) {
 		end := min(start.Add(time.Duration(maxSteps-1)*step).Unix(), q.Now.Unix())
-		var data struct {
-			Result []struct {
-				Metric struct{ Container string }
-				Values [][2]json.RawMessage
-			}
-		}
+		var data struct{ Result model.Matrix }
 		q.err = q.query(ctx, "query_range", url.Values{"query": {expr}, "start": {fmt.Sprint(start.Unix())}, "end": {fmt.Sprint(end)}, "step": {fmt.Sprint(step.Seconds())}}, &data)
 		for _, series := range data.Result {
 			for _, pair := range series.Values {
-				at, timeErr := strconv.ParseFloat(string(pair[0]), 64)
-				value, valueErr := strconv.ParseFloat(strings.Trim(string(pair[1]), `"`), 64)
-				if name := series.Metric.Container; timeErr == nil && valueErr == nil && !math.IsNaN(value) && !math.IsInf(value, 0) {
-					samples[name] = append(samples[name], sample{time.Unix(int64(at), 0), value})
+				if name, value := string(series.Metric["container"]), float64(pair.Value); !math.IsNaN(value) && !math.IsInf(value, 0) {
+					samples[name] = append(samples[name], sample{time.Unix(pair.Timestamp.Unix(), 0), value})
 				}
 			}
 		}

@@ -22,6 +22,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // A leader stops at most retryPeriod + renewDeadline after its last renewal began.
@@ -117,10 +118,8 @@ func (e *Elector) awaitLease(ctx context.Context) (bool, error) {
 			}
 		}
 
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, wait.Jitter(retryPeriod, retryJitter)) {
 			return false, nil
-		case <-time.After(wait.Jitter(retryPeriod, retryJitter)):
 		}
 	}
 }

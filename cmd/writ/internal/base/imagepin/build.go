@@ -16,6 +16,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/base/dockerfile"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
 	"github.com/writ-dev/writ/internal/locate"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/project"
@@ -146,7 +147,7 @@ func (u *update) requireCommitted(c *checkout) error {
 			return u.fail("", "find the sources of image %s: %v", image.Name, err)
 		}
 		if uncommitted := c.work.listUncommitted(sources); len(uncommitted) > 0 {
-			return u.fail(hint, "image %s has uncommitted sources: %s", image.Name, summarizeNames(uncommitted))
+			return u.fail(hint, "image %s has uncommitted sources: %s", image.Name, phrase.JoinFirst(uncommitted, 1))
 		}
 	}
 	return nil
@@ -279,6 +280,6 @@ func (u *update) warnOfIgnoredFiles(ctx context.Context, c *checkout, image rend
 	}
 
 	if len(omitted) > 0 {
-		u.ui.Step("warning", "image %s is built without the files that Git ignores: %s; create them in the Dockerfile, or list them in .dockerignore", image.Name, summarizeNames(omitted))
+		u.ui.Step("warning", "image %s is built without the files that Git ignores: %s; create them in the Dockerfile, or list them in .dockerignore", image.Name, phrase.JoinFirst(omitted, 1))
 	}
 }

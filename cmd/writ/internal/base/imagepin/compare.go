@@ -10,6 +10,7 @@ import (
 	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/project"
 )
@@ -105,17 +106,10 @@ func compareSources(dir string, image render.Image, pin render.ImagePin, readTre
 
 	newer := fmt.Sprintf("the code of image %s is newer than its pin, which was built from commit %.12s", image.Name, pin.Commit)
 	if uncommitted := tree.listUncommitted(sources); len(uncommitted) > 0 {
-		return api.PinOutdated, newer + "; not committed: " + summarizeNames(uncommitted)
+		return api.PinOutdated, newer + "; not committed: " + phrase.JoinFirst(uncommitted, 1)
 	}
 	if sources.computeDigest(tree.Files) != pin.Sources {
 		return api.PinOutdated, newer
 	}
 	return api.PinCurrent, ""
-}
-
-func summarizeNames(names []string) string {
-	if len(names) == 1 {
-		return names[0]
-	}
-	return fmt.Sprintf("%s and %d more", names[0], len(names)-1)
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/base/destination"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
+	"github.com/writ-dev/writ/internal/sleep"
 	"github.com/writ-dev/writ/render/check"
 )
 
@@ -171,9 +172,7 @@ func syncUntilReady(ctx context.Context, c *client.Client, loop *gitsync.Loop, n
 		if !slices.ContainsFunc(all, isProgressing) || !time.Now().Before(deadline) {
 			return all, nil
 		}
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
+		if !sleep.For(ctx, time.Second) {
 			return nil, ctx.Err()
 		}
 	}

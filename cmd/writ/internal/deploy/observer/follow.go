@@ -10,6 +10,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 const (
@@ -49,7 +50,7 @@ func (o *observer) applyChange(item object.Object, isDeleted bool) {
 // it cannot, new pods go unrecognized, so it records that time as a gap.
 func (o *observer) followKind(ctx context.Context, k api.Kind, revision uint64) {
 	var brokenSince time.Time
-	pause := minWatchPause
+	pause := sleep.NewBackoff(minWatchPause, maxWatchPause)
 
 	for {
 		var err error
@@ -62,7 +63,7 @@ func (o *observer) followKind(ctx context.Context, k api.Kind, revision uint64) 
 
 		if err == nil {
 			brokenSince = time.Time{}
-			pause = minWatchPause
+			pause.Reset()
 			revision, err = o.watchKind(ctx, k, revision)
 		}
 		if ctx.Err() != nil {
@@ -75,12 +76,9 @@ func (o *observer) followKind(ctx context.Context, k api.Kind, revision uint64) 
 		if err != nil && !apierrors.IsResourceExpired(err) {
 			o.Logger.Warn("watch the API", "resource", k.Resource, "error", err)
 			brokenSince = cmp.Or(brokenSince, time.Now())
-			pause = min(2*pause, maxWatchPause)
 		}
 
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !pause.Wait(ctx) {
 			return
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
+	"github.com/writ-dev/writ/internal/phrase"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // guestSurvey is what a namespace has of its guest, apart from the mark and the lock.
@@ -48,18 +50,16 @@ func removeGuest(ctx context.Context, ui *terminal.Printer, c *deploy.Cluster, m
 		switch {
 		case len(s.unlisted) > 0:
 			hint := "remove the copy again when these objects can be listed"
-			return newError(hint, "the %s is stopped, but may have more objects: cannot list %s", m.Identity, abbreviate(s.unlisted))
+			return newError(hint, "the %s is stopped, but may have more objects: cannot list %s", m.Identity, phrase.JoinFirst(s.unlisted, 10))
 		case len(remaining) == 0:
 			return deleteMark(ctx, c.Direct, m)
 		case time.Now().After(deadline):
 			hint := "see what uses them or has a finalizer on them, and run '" + m.FormatRemoval() + "'"
-			return newError(hint, "the %s is stopped, but after %s these of its objects are not gone: %s", m.Identity, o.Timeout, abbreviate(remaining))
+			return newError(hint, "the %s is stopped, but after %s these of its objects are not gone: %s", m.Identity, o.Timeout, phrase.JoinFirst(remaining, 10))
 		}
 
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, 5*pollInterval) {
 			return ctx.Err()
-		case <-time.After(5 * pollInterval):
 		}
 	}
 }

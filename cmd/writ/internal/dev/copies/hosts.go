@@ -9,6 +9,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/isolate"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -43,7 +44,7 @@ func (c *Copy) checkHostsAreFree(ctx context.Context, isNew bool) error {
 	}
 
 	if len(unlisted) > 0 && isNew {
-		c.warnOnce(fmt.Sprintf("you may not list %s in all namespaces, so it is unknown whether others have the copy's hosts", abbreviate(unlisted)))
+		c.warnOnce(fmt.Sprintf("you may not list %s in all namespaces, so it is unknown whether others have the copy's hosts", phrase.JoinFirst(unlisted, 10)))
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/isolate"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 // anyOrdinal ends a name that stands for the claims of all replicas.
@@ -191,7 +192,7 @@ func (c *Copy) reserveNames(ctx context.Context, m *Mark, p *apply.Plan) error {
 		return err
 	}
 	if c.IsGuest && len(found.unlisted) > 0 {
-		return fmt.Errorf("check that the names of the %s are free: cannot list %s", c.Identity, abbreviate(found.unlisted))
+		return fmt.Errorf("check that the names of the %s are free: cannot list %s", c.Identity, phrase.JoinFirst(found.unlisted, 10))
 	}
 
 	certificates := holdings{} // a guest may use those of its host

@@ -17,6 +17,7 @@ import (
 	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -195,10 +196,10 @@ func deleteRemains(ctx context.Context, c *deploy.Cluster, m *Mark) error {
 	deletion := "'kubectl delete namespace " + m.Namespace + "' deletes all that is in it"
 	if len(found.foreign) > 0 {
 		hint := "delete or move these objects, and remove the copy again; or " + deletion
-		return newError(hint, "the %s is stopped, but namespace %s stays, because it has objects that the copy did not create: %s", m.Identity, m.Namespace, abbreviate(found.foreign))
+		return newError(hint, "the %s is stopped, but namespace %s stays, because it has objects that the copy did not create: %s", m.Identity, m.Namespace, phrase.JoinFirst(found.foreign, 10))
 	}
 	hint := "remove the copy again when these objects can be listed; or " + deletion
-	return newError(hint, "the %s is stopped, but namespace %s stays, because it may have other objects: cannot list %s", m.Identity, m.Namespace, abbreviate(found.unlisted))
+	return newError(hint, "the %s is stopped, but namespace %s stays, because it may have other objects: cannot list %s", m.Identity, m.Namespace, phrase.JoinFirst(found.unlisted, 10))
 }
 
 func deleteObjects(ctx context.Context, c api.Client, objects []object.Object) error {
@@ -220,16 +221,6 @@ func deleteMark(ctx context.Context, c api.Client, m *Mark) error {
 		return explainMarkError("delete", m.Identity, err)
 	}
 	return nil
-}
-
-func abbreviate(names []string) string {
-	const maxListed = 10
-
-	text := strings.Join(names[:min(len(names), maxListed)], ", ")
-	if len(names) > maxListed {
-		text += fmt.Sprintf(" and %d more", len(names)-maxListed)
-	}
-	return text
 }
 
 func awaitRemoval(ctx context.Context, ui *terminal.Printer, c *deploy.Cluster, m *Mark, timeout time.Duration) error {
@@ -301,7 +292,7 @@ func awaitVolumes(ctx context.Context, ui *terminal.Printer, c api.Client, m *Ma
 	})
 
 	if len(retained) > 0 {
-		ui.Step("warning", "the reclaim policy of these PersistentVolumes keeps the copy's data: %s", abbreviate(retained))
+		ui.Step("warning", "the reclaim policy of these PersistentVolumes keeps the copy's data: %s", phrase.JoinFirst(retained, 10))
 	}
 	switch {
 	case err == nil || ctx.Err() != nil:
@@ -310,7 +301,7 @@ func awaitVolumes(ctx context.Context, ui *terminal.Printer, c api.Client, m *Ma
 		ui.Step("note", "you may not list PersistentVolumes, so it is unknown whether the cluster has deleted the copy's volumes")
 		return nil
 	case len(pending) > 0:
-		return newError("see 'kubectl describe persistentvolume "+pending[0]+"'", "the %s is gone, but after %s its volumes are not: %s", m.Identity, timeout, abbreviate(pending))
+		return newError("see 'kubectl describe persistentvolume "+pending[0]+"'", "the %s is gone, but after %s its volumes are not: %s", m.Identity, timeout, phrase.JoinFirst(pending, 10))
 	}
 	return fmt.Errorf("the %s is gone, but its volumes are unknown: %w", m.Identity, err)
 }

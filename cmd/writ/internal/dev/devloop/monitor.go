@@ -17,6 +17,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/undeclared"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // Monitor prints what goes wrong in a running application.
@@ -73,10 +74,7 @@ func (m *Monitor) followEvents(ctx context.Context, ui *terminal.Printer) {
 				m.printEvent(ctx, ui, e)
 			}
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(200 * time.Millisecond): // restart the watch
-		}
+		sleep.For(ctx, 200*time.Millisecond)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // followAlerts prints each alert when it fires and when it resolves, until ctx ends.
@@ -17,10 +18,8 @@ func followAlerts(ctx context.Context, ui *terminal.Printer, c *client.Client) {
 	}
 	firing := map[string]api.Alert{}
 	for {
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, time.Second) {
 			return
-		case <-time.After(time.Second):
 		}
 		alerts, err := c.ListAlerts(ctx, "")
 		if err != nil { // the server is in this process, so it is stopping

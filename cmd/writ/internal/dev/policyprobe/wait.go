@@ -10,6 +10,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 const (
@@ -49,12 +50,10 @@ func (p *probe) waitForPod(ctx context.Context, name string, isDone func(*corev1
 
 // waitForNextPoll sleeps for pollInterval. It returns the cause if ctx ends first.
 func waitForNextPoll(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
+	if !sleep.For(ctx, pollInterval) {
 		return context.Cause(ctx)
-	case <-time.After(pollInterval):
-		return nil
 	}
+	return nil
 }
 
 func (p *probe) getPod(ctx context.Context, name string) (*corev1.Pod, error) {

@@ -12,6 +12,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/deploy/compare"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/project"
 )
@@ -180,7 +181,7 @@ func (s *Selection) Print(ui *terminal.Printer) {
 		printList(ui, "changed", "since "+terminal.Sanitize(base)+": "+countWorkloads(s.changed), s.changed)
 	}
 	printList(ui, "selected", countWorkloads(s.last.Kept), s.last.Kept)
-	printList(ui, "left out", formatCount(s.last.Others, "other document")+" and "+countWorkloads(s.last.LeftOut), s.last.LeftOut)
+	printList(ui, "left out", phrase.Count(s.last.Others, "other document")+" and "+countWorkloads(s.last.LeftOut), s.last.LeftOut)
 
 	switch {
 	case len(s.last.Kept) == 0:
@@ -190,14 +191,7 @@ func (s *Selection) Print(ui *terminal.Printer) {
 	}
 }
 
-func countWorkloads(workloads []object.Key) string { return formatCount(len(workloads), "workload") }
-
-func formatCount(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
+func countWorkloads(workloads []object.Key) string { return phrase.Count(len(workloads), "workload") }
 
 func printList(ui *terminal.Printer, step, summary string, workloads []object.Key) {
 	const width, indent = 100, "\n          "

@@ -14,6 +14,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 )
@@ -66,10 +67,7 @@ func (g *graph) explainUnknown(name string) error {
 		}
 	}
 
-	hint := "name one of " + strings.Join(known[:min(len(known), maxListed)], ", ")
-	if len(known) > maxListed {
-		hint += fmt.Sprintf(" and %d more", len(known)-maxListed)
-	}
+	hint := "name one of " + phrase.JoinFirst(known, maxListed)
 	if nearest := api.Nearest(name, known); nearest != "" {
 		hint = "did you mean " + nearest + "?"
 	}

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/render/frontend"
 
 	"github.com/writ-dev/writ/lang"
@@ -196,7 +197,7 @@ func (l *launch) runTests(ctx context.Context, open evaluatorOpener, out *bytes.
 	}
 	switch {
 	case report.Failed > 0:
-		return errors.New(lang.Count(report.Failed, "test") + " failed")
+		return errors.New(phrase.Count(report.Failed, "test") + " failed")
 	case report.Tests() == 0:
 		return fmt.Errorf("%s has no test %q", filepath.Base(l.Program), l.Test)
 	}

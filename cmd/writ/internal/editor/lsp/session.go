@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/editor/workspace"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 const (
@@ -111,12 +112,10 @@ func (s *server) analyze(running context.Context, x *session, w *workspace.Works
 		if depth == workspace.Thorough {
 			return
 		}
-		select {
-		case <-time.After(pause):
-			depth = workspace.Thorough
-		case <-ctx.Done():
+		if !sleep.For(ctx, pause) {
 			return
 		}
+		depth = workspace.Thorough
 	}
 }
 

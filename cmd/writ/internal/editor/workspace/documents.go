@@ -96,7 +96,7 @@ func newKindSchema(name string, kind api.Kind) schema {
 	t := reflect.TypeOf(kind.New()).Elem()
 	s := newKubernetesSchema(t)
 	s.name = name
-	s.documentation = findDescriptions(t)[""]
+	s.documentation = api.FindDocs(t)[""]
 	return s
 }
 

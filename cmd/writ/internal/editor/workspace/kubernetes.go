@@ -36,11 +36,7 @@ func (o openAPI) listValues(documentation string) (values []Completion) {
 
 // loadBuiltinTypes returns schemas by names such as "core/v1.PodSpec". They have the
 // enumerations that the Go types lack.
-var loadBuiltinTypes = sync.OnceValue(func() map[string]openAPI {
-	var document struct{ Types map[string]openAPI }
-	_ = json.Unmarshal(builtin.JSON(), &document) // it is built in, and tested
-	return document.Types
-})
+var loadBuiltinTypes = sync.OnceValue(func() map[string]openAPI { return builtin.Decode[openAPI]().Types })
 
 // newKubernetesSchema returns the schema of the Go type of a kind or of a part of one.
 func newKubernetesSchema(t reflect.Type) schema {
@@ -69,7 +65,7 @@ func newKubernetesSchema(t reflect.Type) schema {
 }
 
 func listStructFields(t reflect.Type) (fields []schema) {
-	descriptions := findDescriptions(t)
+	descriptions := api.FindDocs(t)
 	properties := loadBuiltinTypes()[strings.TrimPrefix(t.PkgPath(), "k8s.io/api/")+"."+t.Name()].Properties
 
 	for f := range t.Fields() {
@@ -94,14 +90,6 @@ func listStructFields(t reflect.Type) (fields []schema) {
 		fields = append(fields, field)
 	}
 	return fields
-}
-
-// findDescriptions returns what kubectl explain shows for each field, and under "" for the type.
-func findDescriptions(t reflect.Type) map[string]string {
-	if documented, ok := reflect.New(t).Interface().(interface{ SwaggerDoc() map[string]string }); ok {
-		return documented.SwaggerDoc()
-	}
-	return api.Docs(t)
 }
 
 func listResourceNames() []schema {

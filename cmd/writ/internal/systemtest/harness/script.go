@@ -16,6 +16,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/writ-dev/writ/internal/sleep"
 	"github.com/writ-dev/writ/internal/testenv"
 )
 
@@ -166,7 +167,7 @@ func eventually(ts *testscript.TestScript, neg bool, args []string) {
 	re, err := regexp.Compile("(?m)" + args[0])
 	ts.Check(err)
 	deadline := time.Now().Add(time.Minute)
-	for pause := 50 * time.Millisecond; ; pause = min(2*pause, 5*time.Second) {
+	for pause := sleep.NewBackoff(50*time.Millisecond, 5*time.Second); ; time.Sleep(pause.Next()) {
 		err := ts.Exec(args[1], args[2:]...)
 		if re.MatchString(ts.ReadFile("stdout")) {
 			return
@@ -174,7 +175,6 @@ func eventually(ts *testscript.TestScript, neg bool, args []string) {
 		if time.Now().After(deadline) {
 			ts.Fatalf("no match for %q within 60 s (last error: %v)", args[0], err)
 		}
-		time.Sleep(pause)
 	}
 }
 

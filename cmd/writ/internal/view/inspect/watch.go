@@ -16,6 +16,7 @@ import (
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/internal/sleep"
 )
 
 // resumeDelay limits how often a watch that keeps ending is opened again.
@@ -41,10 +42,8 @@ func (p Printer) Watch(ctx context.Context, c *client.Client, q Query) error {
 			p.UI.Warnf("the watch missed changes; listing again")
 			err = w.printList(ctx)
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, resumeDelay) {
 			return nil
-		case <-time.After(resumeDelay):
 		}
 	}
 	return err

@@ -9,6 +9,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/health"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 // checkWritReleases reads the releases of Writ's cluster, which its servers do not check.
@@ -38,7 +39,7 @@ func checkKeptAccess(ctx context.Context, c api.Client, findings *health.Finding
 
 	rules := kept[0].String()
 	if len(kept) > 1 {
-		rules += " and " + health.FormatCount(len(kept)-1, "more rule")
+		rules += " and " + phrase.Count(len(kept)-1, "more rule")
 	}
 	cause := fmt.Sprintf("revision %d has not finished its rollout, so removed access stays open for the old pods, through %s", release.Spec.Revision, rules)
 	findings.AddProblem(health.Releases, codeAccessKept, subject, cause, "finish the apply or roll back; to end the access now, apply with --revoke-now")

@@ -15,6 +15,7 @@ import (
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/health"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 const parallelReleases = 8
@@ -115,7 +116,7 @@ func readReadiness(ctx context.Context, c api.Client, r *api.Release) (state, me
 	case len(missing) == 1:
 		return stateNotReady, missing[0].String() + " is missing"
 	case len(missing) > 1:
-		return stateNotReady, fmt.Sprintf("%s and %s are missing", missing[0], health.FormatCount(len(missing)-1, "more object"))
+		return stateNotReady, fmt.Sprintf("%s and %s are missing", missing[0], phrase.Count(len(missing)-1, "more object"))
 	case len(pending) > 0:
 		return stateProgressing, describeProgress(pending[0])
 	case len(forbidden) > 0:

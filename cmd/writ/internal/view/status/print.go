@@ -13,6 +13,7 @@ import (
 	"github.com/writ-dev/writ/cluster/backuprecord"
 	"github.com/writ-dev/writ/cluster/health"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/members"
+	"github.com/writ-dev/writ/internal/phrase"
 )
 
 // Print writes the servers' table, the findings and, as the last line, the verdict.
@@ -29,7 +30,7 @@ func (r Report) Print(out io.Writer) error {
 		fmt.Fprintf(w, "schedule %s, %s: last success %s; due %s\n", backuprecord.ID(s), health.CleanText(backuprecord.Describe(s)), r.formatAge(s.LastSuccess), s.Due.UTC().Format(time.RFC3339))
 	}
 	if r.OtherAlerts > 0 {
-		fmt.Fprintf(w, "%s firing below critical severity; see 'writ get alerts -A'\n", health.FormatCount(r.OtherAlerts, "alert"))
+		fmt.Fprintf(w, "%s firing below critical severity; see 'writ get alerts -A'\n", phrase.Count(r.OtherAlerts, "alert"))
 	}
 	printUnusedClaims(w, r.UnusedClaims)
 	printFindings(w, r.Findings)
@@ -89,10 +90,10 @@ func DescribeVerdict(r health.Findings) string {
 	}
 	verdict, counts := "the cluster's health is unknown", []string{"no problem found"}
 	if len(r.Problems) > 0 {
-		verdict, counts[0] = "the cluster is not healthy", health.FormatCount(len(r.Problems)+r.OmittedProblems, "problem")
+		verdict, counts[0] = "the cluster is not healthy", phrase.Count(len(r.Problems)+r.OmittedProblems, "problem")
 	}
 	if len(r.Unchecked) > 0 {
-		counts = append(counts, health.FormatCount(len(r.Unchecked)+r.OmittedUnchecked, "check")+" not made")
+		counts = append(counts, phrase.Count(len(r.Unchecked)+r.OmittedUnchecked, "check")+" not made")
 	}
 	return verdict + ": " + strings.Join(counts, ", ")
 }

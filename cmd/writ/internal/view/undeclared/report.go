@@ -13,6 +13,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/source/declare"
+	"github.com/writ-dev/writ/internal/phrase"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -67,13 +68,9 @@ func (r *Report) note(format string, args ...any) {
 }
 
 func (r *Report) noteForeign(workloads []string, reason string) {
-	const most = 5
-	if len(workloads) > most {
-		workloads = append(workloads[:most:most], fmt.Sprintf("and %d more", len(workloads)-most))
-	}
 	if len(workloads) > 0 {
 		r.isPartial = true
-		r.note("no Dependencies are suggested for workloads that are %s: %s", reason, strings.Join(workloads, ", "))
+		r.note("no Dependencies are suggested for workloads that are %s: %s", reason, phrase.JoinFirst(workloads, 5))
 	}
 }
 

@@ -1,6 +1,4 @@
-// Package serving has the selector bridge of a plan. Package order decides when a Service needs
-// one. The type stays here, because package apply has released it under this name.
-package serving
+package order
 
 import (
 	"maps"
@@ -18,8 +16,8 @@ type Bridge struct {
 	Added map[string]string `json:"added,omitempty"`
 }
 
-// Widen applies a Bridge to a selector, if that has all the removed terms.
-func Widen(b Bridge, selector labels.Set) labels.Set {
+// Widen applies the bridge to a selector, if that has all the removed terms.
+func (b Bridge) Widen(selector labels.Set) labels.Set {
 	if !labels.SelectorFromSet(b.Removed).Matches(selector) {
 		return selector
 	}
@@ -43,7 +41,7 @@ func (b Bridge) Apply(doc map[string]any) {
 
 func (b Bridge) widenField(tree map[string]any, path ...string) {
 	if selector, found, _ := unstructured.NestedStringMap(tree, path...); found {
-		_ = unstructured.SetNestedStringMap(tree, Widen(b, selector), path...) // the path exists
+		_ = unstructured.SetNestedStringMap(tree, b.Widen(selector), path...) // the path exists
 	}
 }
 
