@@ -308,8 +308,7 @@ func TestStalePlan(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, err = apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: b})
-			var stale *apply.StaleError
-			if !errors.As(err, &stale) {
+			if _, ok := errors.AsType[*apply.StaleError](err); !ok {
 				t.Fatalf("error is %v, want a StaleError", err)
 			}
 			if !strings.Contains(err.Error(), c.want) || len(diag.From(err)) == 0 || diag.From(err)[0].Code != "STALE" {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
@@ -107,8 +105,8 @@ func (t *transaction) addRecord(rec *Record, target Target, id string, annotatio
 		return nil, err
 	}
 	revision, err := api.Encode(api.RevisionKind, &api.ReleaseRevision{
-		ObjectMeta: metav1.ObjectMeta{Namespace: typed.Namespace, Name: record.NameRevision(typed.Name, typed.Spec.Revision), Annotations: annotations},
-		Spec:       api.ReleaseRevisionSpec{Release: typed.Name, Application: typed.Spec.Application},
+		Namespace: typed.Namespace, Name: record.NameRevision(typed.Name, typed.Spec.Revision), Annotations: annotations,
+		Spec: api.ReleaseRevisionSpec{Release: typed.Name, Application: typed.Spec.Application},
 	})
 	if err != nil {
 		return nil, err

@@ -197,8 +197,8 @@ func TestAutomaticRollbackMayInterrupt(t *testing.T) {
 	b := bundle(t, service("web"), formatRecreated("web:2"))
 
 	err := apply.NewRun(w.user, w.plan(b), apply.RunOptions{
-		CommitOptions: apply.CommitOptions{Bundle: b, Accept: acceptsWeb},
-		Timeout:       50 * time.Millisecond, Rollback: &apply.RollbackOptions{},
+		Bundle: b, Accept: acceptsWeb,
+		Timeout: 50 * time.Millisecond, Rollback: &apply.RollbackOptions{},
 	}).Execute(t.Context())
 
 	if back, ok := errors.AsType[*apply.RollbackError](err); !ok || !back.Committed {
@@ -236,8 +236,8 @@ func TestSavedPlanRevokesNow(t *testing.T) {
 
 	p := compute(strings.Replace(service("db"), "8080", "9090", 1), deployment("db", "db:2", ""), deployment("web", "web:2", ""))
 	saved := savePlan(t, p, func(*apply.Plan) {})
-	options := apply.RunOptions{Poll: true, NetworkDelay: -1, Timeout: time.Second}
-	options.Accept = acceptAll(p)
+	options := apply.RunOptions{Poll: true, NetworkDelay: -1, Timeout: time.Second,
+		Accept: acceptAll(p)}
 	err := apply.NewRun(w.user, saved, options).ExecuteThrough(t.Context(), apply.PhaseApply)
 	if err != nil && !errors.As(err, new(*apply.WaveError)) {
 		t.Fatal(err)

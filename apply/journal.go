@@ -32,7 +32,7 @@ type journal struct {
 }
 
 func newJournal(c api.Client, p *Plan, o CommitOptions) *journal {
-	return &journal{client: c, plan: p, options: o, authorship: authorship{transactions: map[string]bool{}}}
+	return &journal{client: c, plan: p, options: o, transactions: map[string]bool{}}
 }
 
 // open reads the plan's record, which a plan with stages must have.

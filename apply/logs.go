@@ -96,7 +96,7 @@ func readRun(ctx context.Context, logs MetricsClient, pod *corev1.Pod, s corev1.
 		o.Previous = !hasRestarted
 		log, otherErr = readLogLines(ctx, logs, pod, o)
 		if len(log.Lines) == 0 && err != nil && otherErr != nil {
-			return CrashLog{LogTail: LogTail{Title: fmt.Sprintf("the log of %s cannot be read: %v", subject, err), Err: err}}
+			return CrashLog{Title: fmt.Sprintf("the log of %s cannot be read: %v", subject, err), Err: err}
 		}
 	}
 

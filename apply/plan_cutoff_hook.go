@@ -9,7 +9,6 @@ import (
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/render"
 )
 
 // buildHookStates adds the release's hooks to both sides of a comparison. Their documents
@@ -57,7 +56,7 @@ func (p *Plan) listRecordedHooks() (hooks []hook.Document) {
 	documents, _ := record.Unpack(release.Spec.Documents)
 	for _, doc := range documents {
 		if spec, _ := hook.Parse(doc); spec.Runs() {
-			hooks = append(hooks, hook.Document{Document: render.Document{Object: doc}, Hook: spec})
+			hooks = append(hooks, hook.Document{Object: doc, Hook: spec})
 		}
 	}
 	return hooks

@@ -252,9 +252,8 @@ func (p *planner) growClaim(ctx context.Context, set *item, live object.Object) 
 }
 
 func (p *planner) buildClaimUpdate(set *item, live object.Object, size *resource.Quantity) (it *item, err error) {
-	it = &item{kind: api.PersistentVolumeClaim, live: live, ObjectPlan: ObjectPlan{
-		Key: live.Key(), Action: Update, Pos: set.Pos, Why: "grows with " + set.Key.String(), Unlisted: true,
-	}}
+	it = &item{kind: api.PersistentVolumeClaim, live: live,
+		Key: live.Key(), Action: Update, Pos: set.Pos, Why: "grows with " + set.Key.String(), Unlisted: true}
 	if it.Base, err = p.base(live, own(it.kind, live.Tree())); err != nil {
 		return nil, err
 	}

@@ -31,9 +31,9 @@ func (w *world) check(err error) {
 
 // runBriefly runs a plan with timeouts that end at once.
 func (w *world) runBriefly(p *apply.Plan) (*apply.Run, error) {
-	o := apply.RunOptions{Timeout: time.Millisecond, NoWait: true}
-	o.Accept = acceptAll(p)
-	o.Hooks = &apply.HookOptions{Timeout: time.Millisecond}
+	o := apply.RunOptions{Timeout: time.Millisecond, NoWait: true,
+		Accept: acceptAll(p),
+		Hooks:  &apply.HookOptions{Timeout: time.Millisecond}}
 
 	run := apply.NewRun(w.user, p, o)
 	return run, run.Execute(w.t.Context())
@@ -256,8 +256,8 @@ func TestRollbackDoesNotCallStoppedHookRunning(t *testing.T) {
 	w.apply(bundle(t, configMap("a", "v", "1")))
 
 	plan := w.plan(bundle(t, configMap("a", "v", "2"), buildHookJob("migrate", "post-upgrade")))
-	options := apply.RunOptions{Timeout: time.Minute, Rollback: &apply.RollbackOptions{}}
-	options.Hooks = &apply.HookOptions{Timeout: time.Millisecond}
+	options := apply.RunOptions{Timeout: time.Minute, Rollback: &apply.RollbackOptions{},
+		Hooks: &apply.HookOptions{Timeout: time.Millisecond}}
 
 	err := apply.NewRun(w.user, plan, options).Execute(t.Context())
 	if !errors.As(err, new(*apply.RollbackError)) || !errors.As(err, new(*apply.HookError)) {

@@ -213,7 +213,7 @@ func convertHookStages(scheduled []hook.Stage, due []Hook) (stages []Stage) {
 // planHook validates a hook like an ordinary document. It returns the hook, and the item that
 // stands for it in a dry run.
 func (p *planner) planHook(ctx context.Context, d hook.Document) (h Hook, it *item, err error) {
-	it = &item{origin: d.Origin, doc: d.Object, ObjectPlan: ObjectPlan{Key: d.Object.Key(), Pos: d.Origin.Pos, Action: Create}}
+	it = &item{origin: d.Origin, doc: d.Object, Key: d.Object.Key(), Pos: d.Origin.Pos, Action: Create}
 	if it.kind, _, err = p.kinds.of(ctx, it.Key); err != nil {
 		return h, nil, err
 	}

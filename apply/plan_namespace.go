@@ -6,7 +6,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/render"
@@ -28,7 +27,7 @@ func (p *planner) addHomeNamespace(ctx context.Context) error {
 		return err
 	}
 
-	namespace, err := api.Encode(api.Namespace, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: key.Name}})
+	namespace, err := api.Encode(api.Namespace, &corev1.Namespace{Name: key.Name})
 	if err != nil {
 		return err
 	}

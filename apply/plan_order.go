@@ -137,7 +137,7 @@ func (p *planner) planCopy(ctx context.Context, rule, target *item) error {
 	}
 
 	if p.live.objects[doc.Key()].IsZero() {
-		err = p.dryRunItems(ctx, []*item{{ObjectPlan: ObjectPlan{Key: doc.Key(), Action: Create, Object: doc}, kind: rule.kind}})
+		err = p.dryRunItems(ctx, []*item{{Key: doc.Key(), Action: Create, Object: doc, kind: rule.kind}})
 	}
 	if errors.As(err, new(diag.List)) {
 		p.order.Interruptions = append(p.order.Interruptions, order.Interruption{

@@ -33,8 +33,8 @@ func resolvePolicies(objects map[object.Key]object.Object, isIncluded func(objec
 	}
 	slices.SortFunc(generated, func(a, b object.Object) int { return compareKeys(a.Key(), b.Key()) })
 
-	s := compiledState{objects: objects, policies: access.NewAdditivePolicies(buildState(objects), lower.IsPolicy)}
-	s.State = access.NewObjects(others)
+	s := compiledState{objects: objects, policies: access.NewAdditivePolicies(buildState(objects), lower.IsPolicy),
+		State: access.NewObjects(others)}
 	s.outlook = access.NewOutlook(s.State)
 	for _, o := range generated {
 		s.Connections = append(s.Connections, lower.ListConnections(s.State, s.outlook, o)...)

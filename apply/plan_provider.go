@@ -97,7 +97,7 @@ func isResourceOf(o, binding object.Object) bool {
 	if binding.IsZero() {
 		return false
 	}
-	login, _ := (&item{doc: binding, ObjectPlan: ObjectPlan{Key: binding.Key()}}).findLogin()
+	login, _ := (&item{doc: binding, Key: binding.Key()}).findLogin()
 	return slices.Contains(login.Resources, o.Key())
 }
 

@@ -53,7 +53,7 @@ func (p *planner) planProvisioned(ctx context.Context, plan *Plan) error {
 
 // buildProvisionedItem compares a workload that the dry run wrote for an instance with the live one.
 func (p *planner) buildProvisionedItem(ctx context.Context, result object.Object) (it *item, err error) {
-	it = &item{result: result, ObjectPlan: ObjectPlan{Key: result.Key(), Action: Create}}
+	it = &item{result: result, Key: result.Key(), Action: Create}
 	it.kind, _ = api.Lookup(it.Key.Group, it.Key.Kind)
 	if it.live, err = p.readListed(ctx, it.Key); err != nil {
 		return nil, err

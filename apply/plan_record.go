@@ -58,10 +58,9 @@ func (p *planner) buildRecord(plan *Plan) (_ *Record, err error) {
 		return p.buildRepairRecord(plan)
 	}
 
-	spec := api.ReleaseSpec{Application: api.Application{
+	spec := api.ReleaseSpec{
 		Revision: r.Spec.Revision + 1, Digest: b.Digest, AppliedBy: o.By, Source: o.Source,
-		Inputs: b.PublicInputs(), Rollback: o.Rollback, Summary: plan.Counts(),
-	}, AlertOrigins: p.origins.Alerts}
+		Inputs: b.PublicInputs(), Rollback: o.Rollback, Summary: plan.Counts(), AlertOrigins: p.origins.Alerts}
 	record.CopyIdentity(&spec, r.Spec)
 	origins := p.origins.Objects
 	var kept []api.InventoryItem

@@ -97,8 +97,8 @@ func TestSupersededRunFails(t *testing.T) {
 					interfere()
 				}
 			}
-			options := apply.RunOptions{Timeout: time.Hour, Poll: c.poll, Progress: progress, Rollback: &apply.RollbackOptions{}}
-			options.Hooks = &apply.HookOptions{Timeout: time.Hour, Progress: progress}
+			options := apply.RunOptions{Timeout: time.Hour, Poll: c.poll, Progress: progress, Rollback: &apply.RollbackOptions{},
+				Hooks: &apply.HookOptions{Timeout: time.Hour, Progress: progress}}
 
 			err := apply.NewRun(w.user, w.plan(b), options).Execute(t.Context())
 			if list := diag.From(err); len(list) != 1 || list[0].Code != "SUPERSEDED" || !strings.Contains(list[0].Message, c.want) {

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
@@ -25,7 +24,7 @@ func generateRelease(t *testing.T, megabytes int) *render.Bundle {
 	for i := range megabytes {
 		_, _ = random.Read(data)
 		o, err := api.Encode(api.ConfigMap, &corev1.ConfigMap{
-			ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: fmt.Sprint("big", i)}, BinaryData: map[string][]byte{"a": data},
+			Namespace: "default", Name: fmt.Sprint("big", i), BinaryData: map[string][]byte{"a": data},
 		})
 		if err != nil {
 			t.Fatal(err)

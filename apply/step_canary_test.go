@@ -54,9 +54,9 @@ func runInconclusiveCanary(t *testing.T, w *world, c api.Client, o apply.RunOpti
 	w.apply(buildVersion("web:1"))
 	old := readDeployment()
 	set, err := json.Marshal(appsv1.ReplicaSet{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "apps/v1", Kind: "ReplicaSet"},
-		ObjectMeta: metav1.ObjectMeta{Name: "web-1", Labels: old.Spec.Template.Labels, OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(old, api.Deployment.GVK())}},
-		Spec:       appsv1.ReplicaSetSpec{Selector: old.Spec.Selector, Template: old.Spec.Template},
+		APIVersion: "apps/v1", Kind: "ReplicaSet",
+		Name: "web-1", Labels: old.Spec.Template.Labels, OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(old, api.Deployment.GVK())},
+		Spec: appsv1.ReplicaSetSpec{Selector: old.Spec.Selector, Template: old.Spec.Template},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -130,7 +130,7 @@ func TestCanaryOutlastsLostWrite(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t)
 			c, outages := &crashingClient{Client: w.user, commits: commits}, 0
-			runInconclusiveCanary(t, w, c, apply.RunOptions{CommitOptions: apply.CommitOptions{Patience: time.Millisecond}, Progress: func(p apply.Progress) {
+			runInconclusiveCanary(t, w, c, apply.RunOptions{Patience: time.Millisecond, Progress: func(p apply.Progress) {
 				if stored := apply.DescribeCanary(w.get(canaryKey)); strings.HasPrefix(p.Status.Message, "canary step") && !strings.Contains(stored, p.Status.Message) {
 					t.Errorf("reported %q while the stored state is %q", p.Status.Message, stored)
 				} else if strings.Contains(p.Status.Message, "the cluster cannot be read") {

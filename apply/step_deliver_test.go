@@ -27,7 +27,7 @@ func TestDeliveryWaitsForRemovedFile(t *testing.T) {
 		},
 		Status: corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{{Name: "c", State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}},
 	}
-	pod.Spec.Volumes[0].ConfigMap = &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: "web"}}
+	pod.Spec.Volumes[0].ConfigMap = &corev1.ConfigMapVolumeSource{Name: "web"}
 	configs := map[string]*corev1.ConfigMap{"web": {Data: map[string]string{"kept": "1"}}}
 
 	for listing, want := range map[string]bool{"kept\nremoved\n": false, "kept\n": true} {

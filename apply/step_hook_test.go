@@ -33,8 +33,8 @@ func TestNoRetryKeepsHookThatFailsBetweenReads(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					w := newWorld(t)
 					documents := bundle(t, configMap("a", "v", "1"), buildHookJob(key.Name, event))
-					options := apply.RunOptions{Poll: true}
-					options.Hooks = &apply.HookOptions{Timeout: time.Second, NoRetry: true}
+					options := apply.RunOptions{Poll: true,
+						Hooks: &apply.HookOptions{Timeout: time.Second, NoRetry: true}}
 
 					err := apply.NewRun(w.user, w.plan(documents), options).Execute(t.Context())
 					if !errors.Is(err, context.DeadlineExceeded) {

@@ -86,7 +86,7 @@ func TestRunWarnsOfNodesBehind(t *testing.T) {
 					client = nodeBlindClient{client}
 				}
 				p := plan(c.after)
-				run := apply.NewRun(client, p, apply.RunOptions{Timeout: c.timeout, CommitOptions: apply.CommitOptions{Accept: acceptAll(p)}})
+				run := apply.NewRun(client, p, apply.RunOptions{Timeout: c.timeout, Accept: acceptAll(p)})
 				if err := run.ExecuteThrough(t.Context(), apply.PhaseApply); err != nil {
 					t.Fatal(err)
 				}

@@ -376,8 +376,7 @@ func digestListing(entries []fs.DirEntry) string {
 func Failure(at diag.Position, name string, err error) diag.List {
 	err = WrapOutside(err)
 	reason := err
-	var p *fs.PathError
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*fs.PathError](err); ok {
 		reason = p.Err
 	}
 	d := diag.Diagnostic{Code: "LANG001", Pos: at}

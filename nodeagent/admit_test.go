@@ -8,7 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/registry"
@@ -134,7 +133,7 @@ func TestClaimOnAnotherNode(t *testing.T) {
 	c.createYAML(api.PersistentVolumeClaim, "data", "spec: {accessModes: [ReadWriteOnce], volumeName: far, resources: {requests: {storage: 1Mi}}}")
 	claim, err := get[corev1.PersistentVolumeClaim](t.Context(), c.system, api.PersistentVolumeClaim.Key("default", "data"))
 	c.must(err)
-	c.create(api.PersistentVolume, &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "far"}, Spec: corev1.PersistentVolumeSpec{
+	c.create(api.PersistentVolume, &corev1.PersistentVolume{Name: "far", Spec: corev1.PersistentVolumeSpec{
 		AccessModes: claim.Spec.AccessModes, Capacity: claim.Spec.Resources.Requests,
 		ClaimRef:               &corev1.ObjectReference{Namespace: claim.Namespace, Name: claim.Name, UID: claim.UID},
 		PersistentVolumeSource: corev1.PersistentVolumeSource{Local: &corev1.LocalVolumeSource{Path: "/writ/volumes/far"}},
@@ -144,7 +143,7 @@ func TestClaimOnAnotherNode(t *testing.T) {
 	}})
 	p := app("reader", "serve")
 	p.Spec.NodeName = nodeName
-	p.Spec.Volumes = []corev1.Volume{{Name: "v", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}}}
+	p.Spec.Volumes = []corev1.Volume{{Name: "v", PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}}
 	p.Spec.Containers[0].VolumeMounts = []corev1.VolumeMount{{Name: "v", MountPath: "/v"}}
 	c.create(api.Pod, p)
 	c.grant(p)
@@ -153,9 +152,9 @@ func TestClaimOnAnotherNode(t *testing.T) {
 
 // Observe mode lets a pod reach undeclared Services, and so links those of its namespace.
 func TestServiceLinksInObserveMode(t *testing.T) {
-	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", UID: "p"}}
+	p := &corev1.Pod{Namespace: "default", UID: "p"}
 	grant := func(name, namespace, service, from string, observed bool) *api.Grant {
-		return &api.Grant{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: api.GrantSpec{
+		return &api.Grant{Name: name, Spec: api.GrantSpec{
 			ServiceNamespace: namespace, ServiceName: service, ClusterIP: "10.96.0.9", Observed: observed,
 			From: []api.GrantSource{{PodUID: from}}, Ports: []api.GrantPort{{Port: 80, Protocol: "TCP"}},
 		}}

@@ -15,7 +15,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -25,7 +24,7 @@ import (
 // service creates a Service of a namespace, with port 80.
 func (c *cluster) service(namespace, name string, kind corev1.ServiceType) *corev1.Service {
 	c.t.Helper()
-	s := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}
+	s := &corev1.Service{Namespace: namespace, Name: name}
 	s.Spec.Type = kind
 	s.Spec.Selector = map[string]string{"app": name}
 	s.Spec.Ports = []corev1.ServicePort{{Name: "http", Port: 80, TargetPort: intstr.FromInt32(8080)}}
@@ -70,7 +69,7 @@ func (c *cluster) slice(s *corev1.Service, pods ...*corev1.Pod) {
 	c.t.Helper()
 	name, port, proto := "http", int32(8080), corev1.ProtocolTCP
 	e := &discoveryv1.EndpointSlice{
-		ObjectMeta:  metav1.ObjectMeta{Namespace: s.Namespace, Name: s.Name + "-1", Labels: map[string]string{discoveryv1.LabelServiceName: s.Name}},
+		Namespace: s.Namespace, Name: s.Name + "-1", Labels: map[string]string{discoveryv1.LabelServiceName: s.Name},
 		AddressType: discoveryv1.AddressTypeIPv4,
 		Ports:       []discoveryv1.EndpointPort{{Name: &name, Port: &port, Protocol: &proto}},
 	}
@@ -330,11 +329,11 @@ func TestPublishedToTheEnd(t *testing.T) {
 	grace := int64(60)
 	p.Spec.TerminationGracePeriodSeconds = &grace
 	p.Spec.Containers[0].ReadinessProbe = &corev1.Probe{
-		ProbeHandler:  corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt32(8080)}},
+		TCPSocket:     &corev1.TCPSocketAction{Port: intstr.FromInt32(8080)},
 		PeriodSeconds: 1, TimeoutSeconds: 1, SuccessThreshold: 1, FailureThreshold: 1,
 	}
 	p = c.bind(p)
-	s := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "db"}}
+	s := &corev1.Service{Namespace: "default", Name: "db"}
 	s.Spec.ClusterIP, s.Spec.PublishNotReadyAddresses = corev1.ClusterIPNone, true
 	s.Spec.Selector, s.Spec.Ports = map[string]string{"app": "db"}, []corev1.ServicePort{{Name: "http", Port: 8080}}
 	c.create(api.Service, s)

@@ -14,7 +14,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/affinity"
 	"github.com/writ-dev/writ/cluster/api"
@@ -84,7 +83,7 @@ func TestContainerdParentLimit(t *testing.T) {
 	c.awaitLog(web, "oom_score_adj=500")
 
 	// Its class keeps the agent from evicting it first.
-	c.create(api.PriorityClass, &schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: "system-cluster-critical"}, Value: criticalPriority})
+	c.create(api.PriorityClass, &schedulingv1.PriorityClass{Name: "system-cluster-critical", Value: criticalPriority})
 	hog := c.launch("hog", `
 restartPolicy: Never
 priorityClassName: system-cluster-critical

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/nodeagent/internal/logs"
@@ -31,7 +30,7 @@ func TestSearchReportsPodOfUnknownOwner(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.archive, a.pods = a.newLogArchive(), newPodSet(a)
-	a.pods.pods["p"] = &hostedPod{pod: &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "p", UID: "p"}}}
+	a.pods.pods["p"] = &hostedPod{pod: &corev1.Pod{Namespace: "shop", Name: "p", UID: "p"}}
 	isComplete := func(namespace string) bool {
 		w := httptest.NewRecorder()
 		a.newLogSearchHandler()(w, httptest.NewRequest("GET", "/?kind=Pod&name=p&namespace="+namespace, nil))

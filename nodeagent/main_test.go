@@ -194,7 +194,7 @@ func newCluster(t testing.TB) *cluster {
 	}
 	c.ca = c.creds.Authority()
 	for _, ns := range []string{"default", "kube-system", "kube-node-lease", "bank"} {
-		c.create(api.Namespace, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: ns}})
+		c.create(api.Namespace, &corev1.Namespace{Name: ns})
 	}
 	c.start(c.client())
 	return c
@@ -294,7 +294,7 @@ func (c *cluster) create(k api.Kind, typed any) object.Object {
 
 // app is a pod that runs the app with args, bound to the node.
 func app(name string, args ...string) *corev1.Pod {
-	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name, Labels: map[string]string{"app": name}}}
+	p := &corev1.Pod{Namespace: "default", Name: name, Labels: map[string]string{"app": name}}
 	grace := int64(1)
 	p.Spec.TerminationGracePeriodSeconds = &grace
 	p.Spec.NodeName = nodeName
@@ -385,7 +385,7 @@ func (c *cluster) operation(a api.Action, k api.Kind, typed any) api.Operation {
 
 // grantOf lets consumer use a Service, whose endpoints are port 8080 of pods.
 func grantOf(consumer *corev1.Pod, s *corev1.Service, pods ...*corev1.Pod) *api.Grant {
-	g := &api.Grant{ObjectMeta: metav1.ObjectMeta{Name: consumer.Name + "-" + s.Name}}
+	g := &api.Grant{Name: consumer.Name + "-" + s.Name}
 	g.Spec = api.GrantSpec{
 		Dependency: "default/" + s.Name, DependencyUID: "u", ConsumerNamespace: consumer.Namespace,
 		Consumer: "Deployment/" + consumer.Name, ServiceNamespace: s.Namespace, ServiceName: s.Name, ClusterIP: s.Spec.ClusterIP,

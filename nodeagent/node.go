@@ -196,10 +196,10 @@ func (n *node) object() (*corev1.Node, error) {
 		allocatable = mergeResources(allocatable, reclaimOffer{}.listResources())
 	}
 	return &corev1.Node{
-		ObjectMeta: metav1.ObjectMeta{Name: n.o.Name, Labels: map[string]string{
+		Name: n.o.Name, Labels: map[string]string{
 			corev1.LabelHostname: n.o.Name, corev1.LabelOSStable: goruntime.GOOS, corev1.LabelArchStable: goruntime.GOARCH,
 			"beta.kubernetes.io/os": goruntime.GOOS, "beta.kubernetes.io/arch": goruntime.GOARCH,
-		}},
+		},
 		Status: corev1.NodeStatus{
 			Capacity: resources, Allocatable: allocatable,
 			Addresses:        n.listAddresses(),
@@ -279,9 +279,9 @@ func (n *node) leave(ctx context.Context) {
 func (n *node) renew(ctx context.Context) error {
 	seconds, now := int32(leaseSeconds), metav1.NowMicro()
 	lease := &coordinationv1.Lease{
-		ObjectMeta: metav1.ObjectMeta{Namespace: leaseNamespace, Name: n.o.Name, Annotations: map[string]string{
+		Namespace: leaseNamespace, Name: n.o.Name, Annotations: map[string]string{
 			api.AnnotationApplied: strconv.FormatUint(n.applied.Load(), 10),
-		}},
+		},
 		Spec: coordinationv1.LeaseSpec{HolderIdentity: &n.o.Name, LeaseDurationSeconds: &seconds, RenewTime: &now},
 	}
 	o, err := api.Encode(api.Lease, lease)

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/clientcmd"
 )
@@ -53,7 +52,7 @@ func testProxyDialsPodAddress(t *testing.T, c *cluster) {
 // The address of a force-deleted pod can be assigned again before that pod has stopped.
 func TestProxyRefusesSharedAddress(t *testing.T) {
 	host := func(uid types.UID) *hostedPod {
-		return &hostedPod{pod: &corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: uid}, Status: corev1.PodStatus{PodIP: "10.244.0.2"}}}
+		return &hostedPod{pod: &corev1.Pod{UID: uid, Status: corev1.PodStatus{PodIP: "10.244.0.2"}}}
 	}
 	a := &agent{pods: &podSet{pods: map[string]*hostedPod{"old": host("old"), "new": host("new")}}}
 	for _, uid := range []string{"new", "unknown"} {

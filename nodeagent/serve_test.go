@@ -97,12 +97,11 @@ func TestLogs(t *testing.T) {
 			t.Errorf("%s may read logs: %s", name, resp.Status)
 		}
 	}
-	var alert *tls.CertificateVerificationError
 	nobody := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: c.ca.Pool()}}}
 	if resp, err := nobody.Get(c.logURL(p, "")); err == nil {
 		resp.Body.Close()
 		t.Error("logs without a certificate")
-	} else if errors.As(err, &alert) {
+	} else if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		t.Errorf("the server's own certificate is bad: %v", err)
 	}
 }

@@ -135,7 +135,7 @@ func (a *agent) usageReport(w http.ResponseWriter, r *http.Request) {
 		Pods: []metricsv1beta1.PodMetrics{},
 	}
 	for _, p := range a.pods.hosted() {
-		one := metricsv1beta1.PodMetrics{ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Name}, Timestamp: at, Window: window}
+		one := metricsv1beta1.PodMetrics{Namespace: p.Namespace, Name: p.Name, Timestamp: at, Window: window}
 		for _, s := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
 			if u, ok := m.containers[getContainerID(s)]; ok {
 				one.Containers = append(one.Containers, metricsv1beta1.ContainerMetrics{Name: s.Name, Usage: u})

@@ -3,6 +3,7 @@ package render
 import (
 	"bytes"
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
@@ -137,10 +138,8 @@ func hasNumber(v any) bool {
 	case float64:
 		return true
 	case []any:
-		for _, e := range x {
-			if hasNumber(e) {
-				return true
-			}
+		if slices.ContainsFunc(x, hasNumber) {
+			return true
 		}
 	case map[string]any:
 		for _, e := range x {

@@ -11,6 +11,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -156,13 +157,14 @@ func service(o object.Object) (Status, error) {
 		if len(addresses) == 0 {
 			return Status{Moving, "NoAddress", "waiting for a load balancer address"}, nil
 		}
-		message := "load balancer at " + cmp.Or(addresses[0].IP, addresses[0].Hostname)
+		var message strings.Builder
+		message.WriteString("load balancer at " + cmp.Or(addresses[0].IP, addresses[0].Hostname))
 		for i, port := range addresses[0].Ports {
 			if i < len(s.Spec.Ports) && !slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == port.Port }) {
-				message += fmt.Sprintf(", port %d instead of %d", port.Port, s.Spec.Ports[i].Port)
+				message.WriteString(fmt.Sprintf(", port %d instead of %d", port.Port, s.Spec.Ports[i].Port))
 			}
 		}
-		return Status{Done, "", message}, nil
+		return Status{Done, "", message.String()}, nil
 	}
 	return Status{State: Done}, nil
 }

@@ -147,7 +147,7 @@ func (w *workshop) prepare(ctx context.Context, format string) error {
 // resolve asks the remote what a ref is.
 func (w *workshop) resolve(ctx context.Context, r Remote) (target, error) {
 	if objectID.MatchString(r.Ref) {
-		return target{Commit: Commit{ID: r.Ref}, peeled: r.Ref}, nil
+		return target{ID: r.Ref, peeled: r.Ref}, nil
 	}
 	names := []string{"refs/heads/" + r.Ref, "refs/tags/" + r.Ref, "refs/tags/" + r.Ref + "^{}"}
 	switch {

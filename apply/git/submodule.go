@@ -172,7 +172,7 @@ func (l *treeLister) fetchSubmodule(ctx context.Context, parent, address, commit
 		return err
 	}
 	defer w.close()
-	return w.fetch(ctx, address, target{Commit: Commit{ID: commit}}, ref)
+	return w.fetch(ctx, address, target{ID: commit}, ref)
 }
 
 // resolveSubmoduleURL resolves ./ and ../ against parent. The host never changes.

@@ -24,17 +24,17 @@ func (p *pass) inspectCanaries(ctx context.Context) string {
 		return "; whether canary pods are running is unknown: " + describe(err)
 	}
 
-	var clauses string
+	var clauses strings.Builder
 	for _, live := range held {
 		if !p.endAbandonedCanary(ctx, live) {
 			p.watchesCanary = true
-			clauses += fmt.Sprintf("; %s still has canary pods, which are removed once no apply has checked them for %s", live.Key(), canary.MaxSilence)
+			clauses.WriteString(fmt.Sprintf("; %s still has canary pods, which are removed once no apply has checked them for %s", live.Key(), canary.MaxSilence))
 		}
 	}
-	if hasBegun && clauses == "" {
+	if hasBegun && clauses.String() == "" {
 		return "; its canary was ended, and runs again when the rollout continues"
 	}
-	return clauses
+	return clauses.String()
 }
 
 // listHeldDeployments also reports whether the release records a canary without a verdict.

@@ -58,7 +58,7 @@ func (w *serverWorld) rollBackThrough(revision int64, last apply.Phase) {
 	for attempt := 0; ; attempt++ {
 		plan, err := apply.ComputeRollback(w.t.Context(), w.applier, revision, apply.Options{Release: "shop", Target: w.options.Target, By: "ann"})
 		check(w.t, err)
-		o := apply.RunOptions{CommitOptions: apply.CommitOptions{Accept: apply.NameRisks(plan.ListRisks())}}
+		o := apply.RunOptions{Accept: apply.NameRisks(plan.ListRisks())}
 
 		err = apply.NewRun(w.applier, plan, o).ExecuteThrough(w.t.Context(), last)
 		if err == nil || attempt == 3 {

@@ -121,7 +121,7 @@ func (p *pass) buildRunOptions() apply.RunOptions {
 	rollout := p.source.Status.Rollout
 	o := apply.RunOptions{
 		Poll: true, Timeout: hookTimeout,
-		CommitOptions: apply.CommitOptions{Bundle: p.rendering.Bundle, Accept: consentTo(p.plan), Hooks: &apply.HookOptions{Timeout: hookTimeout, NoRetry: true}},
+		Bundle: p.rendering.Bundle, Accept: consentTo(p.plan), Hooks: &apply.HookOptions{Timeout: hookTimeout, NoRetry: true},
 	}
 	limit, _ := time.ParseDuration(p.source.Spec.RollbackAfter) // admission has validated it
 	hasReadyCommit := rollout.ReadyRevision > 0 && rollout.ReadyCommit != ""

@@ -229,7 +229,7 @@ func (d *sourceDriver) start(ctx context.Context, c api.Client) error {
 		}
 	}
 	run, err := controller.New(controller.Options{ // with one worker, which owns d.reported
-		Name: "workflows", Env: controller.Env{Client: c, Logger: d.env.Logger.With(logSource, d.object.Key().String())}, Watches: watches, MinBackoff: time.Second,
+		Name: "workflows", Client: c, Logger: d.env.Logger.With(logSource, d.object.Key().String()), Watches: watches, MinBackoff: time.Second,
 		Reconciler: controller.Func(func(ctx context.Context, k object.Key) (controller.Result, error) {
 			again, err := d.advanceWorkflow(ctx, k)
 			return controller.Result{RequeueAfter: again}, d.reportError(ctx, "workflow "+k.Namespace+"/"+k.Name, err)

@@ -126,7 +126,7 @@ func addFirstClaims(spec *corev1.PodSpec, workload object.Object) {
 	for _, claim := range set.Spec.VolumeClaimTemplates {
 		source := &corev1.PersistentVolumeClaimVolumeSource{ClaimName: fmt.Sprintf("%s-%s-%d", claim.Name, set.Name, first)}
 		spec.Volumes = slices.DeleteFunc(spec.Volumes, func(v corev1.Volume) bool { return v.Name == claim.Name })
-		spec.Volumes = append(spec.Volumes, corev1.Volume{Name: claim.Name, VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: source}})
+		spec.Volumes = append(spec.Volumes, corev1.Volume{Name: claim.Name, PersistentVolumeClaim: source})
 	}
 }
 

@@ -15,10 +15,10 @@ import (
 
 func newTestTask(t *testing.T) Task {
 	workload, err := api.Encode(api.StatefulSet, &appsv1.StatefulSet{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web"},
+		Namespace: "shop", Name: "web",
 		Spec: appsv1.StatefulSetSpec{
 			Selector:             &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}},
-			VolumeClaimTemplates: []corev1.PersistentVolumeClaim{{ObjectMeta: metav1.ObjectMeta{Name: "data"}}},
+			VolumeClaimTemplates: []corev1.PersistentVolumeClaim{{Name: "data"}},
 			Template: corev1.PodTemplateSpec{
 				ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": "web", "mesh": "on"}},
 				Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "worker"}, {Name: "web", Args: []string{"serve"}}}},
@@ -46,7 +46,7 @@ func TestTaskRunsOneContainerWithTheFirstClaims(t *testing.T) {
 }
 
 func TestTaskKeepsAccessWithoutTraffic(t *testing.T) {
-	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: "web"}, Spec: corev1.ServiceSpec{Selector: map[string]string{"app": "web"}}}
+	service := &corev1.Service{Name: "web", Spec: corev1.ServiceSpec{Selector: map[string]string{"app": "web"}}}
 	n := neighbours{policyKeys: map[string]bool{}, services: []*corev1.Service{service}}
 	check := func(wantLabels map[string]string, wantGates int) {
 		t.Helper()

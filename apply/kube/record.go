@@ -12,7 +12,6 @@ import (
 	"uuid"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/cluster/api"
@@ -181,9 +180,8 @@ func (c *Cluster) record(ctx context.Context, o object.Object) (object.Object, e
 
 // describeDamage returns an empty Release for a ConfigMap that cannot be read.
 func describeDamage(o object.Object, cause error) (object.Object, error) {
-	return api.Encode(api.ReleaseKind, &api.Release{ObjectMeta: metav1.ObjectMeta{
-		Namespace: o.Namespace(), Name: strings.TrimPrefix(o.Name(), releasePrefix), Annotations: map[string]string{record.AnnotationDamaged: cause.Error()},
-	}})
+	return api.Encode(api.ReleaseKind, &api.Release{
+		Namespace: o.Namespace(), Name: strings.TrimPrefix(o.Name(), releasePrefix), Annotations: map[string]string{record.AnnotationDamaged: cause.Error()}})
 }
 
 // decodeRecord reads what configMap wrote.

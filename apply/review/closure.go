@@ -59,7 +59,7 @@ func listObjects(b *render.Bundle) (objects []object.Object) {
 }
 
 func convertClosure(c custody.ClosureChange) Closure {
-	return Closure{Closure: apply.Closure{Instance: custody.FormatName(c.Instance), Dependency: c.NameDependency(), Added: c.Added, Released: c.Released}}
+	return Closure{Instance: custody.FormatName(c.Instance), Dependency: c.NameDependency(), Added: c.Added, Released: c.Released}
 }
 
 func compareClosures(p Pair) (closures []Closure) {

@@ -10,8 +10,8 @@ import (
 // the objects of the first. An apply then renames the release, and deletes nothing for that.
 func joinRenamed(pairs []Pair) []Pair {
 	pairs = slices.Clone(pairs)
-	for i := len(pairs) - 1; i >= 0; i-- {
-		removed := pairs[i]
+	for i, removed := range slices.Backward(pairs) {
+
 		continues := func(added Pair) bool { return continuesEnvironment(added, removed) }
 		j := slices.IndexFunc(pairs, continues)
 		if j < 0 || slices.ContainsFunc(pairs[j+1:], continues) {

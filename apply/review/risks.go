@@ -140,7 +140,7 @@ func (c *comparison) recordRisks(g *Group, old, new object.Object) {
 func (c *comparison) recordBrokenReferences(p Pair) {
 	for _, b := range check.FindUnresolvedReferences(documents(p.Old), documents(p.New)) {
 		x := Risk{
-			Category: BrokenReference, Object: Object{Environment: p.Environment, Key: b.Referrer, Pos: b.Pos}, Field: b.Path,
+			Category: BrokenReference, Environment: p.Environment, Key: b.Referrer, Pos: b.Pos, Field: b.Path,
 			Text: strings.TrimSuffix(b.Path+": "+b.Message+"; "+b.Hint, "; "),
 		}
 		if b.IsNew {
@@ -156,7 +156,7 @@ func (c *comparison) recordLeftData(p Pair) {
 	for _, d := range apply.CompareData(p.Old, p.New) {
 		source, _ := p.Old.Find(d.Source)
 		c.review.Risks = append(c.review.Risks, Risk{
-			Category: LeftData, Object: Object{Environment: p.Environment, Key: d.Source, Pos: source.Origin.Pos},
+			Category: LeftData, Environment: p.Environment, Key: d.Source, Pos: source.Origin.Pos,
 			Text: "leaves the data of " + d.Store + " behind: " + d.Why + "; to keep using it, " + d.Hint,
 		})
 	}
@@ -168,7 +168,7 @@ func (c *comparison) recordWrongImages(p Pair) {
 	for _, w := range custody.FindWrongImages(listObjects(p.New), access.NewObjects(existing).Get) {
 		source, _ := p.New.Find(w.Source)
 		c.review.Risks = append(c.review.Risks, Risk{
-			Category: WrongImage, Object: Object{Environment: p.Environment, Key: w.Source, Pos: source.Origin.Field(w.Path)},
+			Category: WrongImage, Environment: p.Environment, Key: w.Source, Pos: source.Origin.Field(w.Path),
 			Text: "is refused if the base was applied: " + w.Message + "; " + w.Hint,
 		})
 	}

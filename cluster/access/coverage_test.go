@@ -42,8 +42,8 @@ func TestCoverage(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := &api.Observation{
-				ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "a"},
-				Coverage:   api.ObservationCoverage{Since: ago(5 * time.Hour), LastReport: ago(time.Minute)},
+				Namespace: "shop", Name: "a",
+				Coverage: api.ObservationCoverage{Since: ago(5 * time.Hour), LastReport: ago(time.Minute)},
 			}
 			if c.change != nil {
 				c.change(&o.Coverage)

@@ -59,7 +59,7 @@ func (c Connection) identify() identity {
 		r.backend = c.Backend
 		return identity{route: r, port: c.TargetPort, protocol: c.Protocol, declared: string(c.Declared)}
 	case c.Backend.Name != "":
-		return identity{route: route{namespace: c.Namespace, consumer: c.Consumer, backend: c.Backend}, port: c.TargetPort, protocol: c.Protocol,
+		return identity{namespace: c.Namespace, consumer: c.Consumer, backend: c.Backend, port: c.TargetPort, protocol: c.Protocol,
 			endPort: c.findTargetPorts().last, uncertain: c.OpenedBy != "" && c.Verdict == Unknown}
 	case c.Port != 0 || c.External != "":
 		return identity{route: c.findRoute(), port: c.Port, protocol: c.Protocol}

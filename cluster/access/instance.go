@@ -57,7 +57,7 @@ func ListCandidates(s State, d *api.Dependency) (offers []*api.Offer) {
 }
 
 func pinOffer(offer *api.Offer) *api.PinnedOffer {
-	return &api.PinnedOffer{OfferReference: api.OfferReference{Namespace: offer.Namespace, Name: offer.Name}, UID: string(offer.UID)}
+	return &api.PinnedOffer{Namespace: offer.Namespace, Name: offer.Name, UID: string(offer.UID)}
 }
 
 // chooseAny keeps the chosen Offer while it can serve. Otherwise it takes the one

@@ -120,8 +120,7 @@ func (p *problems) validateExpression(at, text string) {
 		return
 	}
 	err := expression.Parse(text)
-	var list expression.Errors
-	if errors.As(err, &list) {
+	if list, ok := errors.AsType[expression.Errors](err); ok {
 		p.invalid(at, "%s: %s", fmt.Sprintf("line %d, column %d of the expression", list[0].Line, list[0].Column), list[0].Message)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 )
 
@@ -22,7 +21,7 @@ func TestRefuse(t *testing.T) {
 		{"tolerated", `taints: [{key: for, value: db, effect: NoSchedule}]`, `tolerations: [{key: for, value: db}]`, ""},
 		{"tolerated for another reason", `taints: [{key: for, value: db, effect: NoSchedule}]`, `tolerations: [{key: for, value: web}]`, "tainted for=db"},
 	} {
-		n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n", Labels: map[string]string{"disk": "ssd"}}}
+		n := &corev1.Node{Name: "n", Labels: map[string]string{"disk": "ssd"}}
 		p := &corev1.PodSpec{}
 		if err := yaml.UnmarshalStrict([]byte(c.node), &n.Spec); err != nil {
 			t.Fatal(err)

@@ -21,8 +21,8 @@ func TestValidateMonitor(t *testing.T) {
 		"invalid alert name":     {"a-b": {Expr: "up"}},
 		"the limit is 50":        many,
 	} {
-		m := api.Monitor{Spec: api.MonitorSpec{Alerts: alerts}}
-		m.Name = "a"
+		m := api.Monitor{Spec: api.MonitorSpec{Alerts: alerts},
+			Name: "a"}
 		o, err := api.Encode(api.MonitorKind, &m)
 		if err != nil {
 			t.Fatal(err)

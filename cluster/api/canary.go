@@ -84,7 +84,7 @@ type ReleaseCanary struct {
 	// Deployment identifies the Deployment whose canary has failed.
 	Deployment *object.Key `json:"deployment,omitempty"`
 	// FailedAt is the time at which the canary failed.
-	FailedAt metav1.Time `json:"failedAt,omitempty,omitzero"`
+	FailedAt metav1.Time `json:"failedAt,omitzero"`
 }
 
 // HasFailed reports whether c records a failure of the given Deployment. c may be nil.

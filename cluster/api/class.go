@@ -39,7 +39,7 @@ const (
 // create Dependencies can use it.
 type ServiceClass struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitempty"`
+	metav1.ObjectMeta `json:"metadata,omitzero"`
 	// Spec defines how instances are provisioned and what their consumers receive.
 	Spec ServiceClassSpec `json:"spec"`
 }
@@ -61,7 +61,7 @@ type ServiceClassSpec struct {
 	// Tools are the programs that 'writ dump' and 'writ load' run.
 	Tools *ClassTools `json:"tools,omitempty"`
 	// Binding describes the files that are mounted into a consumer's pods.
-	Binding BindingTemplate `json:"binding,omitempty,omitzero"`
+	Binding BindingTemplate `json:"binding,omitzero"`
 }
 
 // BindingTemplate describes the files that are mounted into a consumer's pods, in the
@@ -94,7 +94,7 @@ type BindingTemplate struct {
 // cluster-scoped and written by an administrator.
 type Blueprint struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitempty"`
+	metav1.ObjectMeta `json:"metadata,omitzero"`
 	// Spec holds the object templates.
 	Spec BlueprintSpec `json:"spec"`
 }

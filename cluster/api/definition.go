@@ -26,11 +26,11 @@ var Definition = Kind{
 // written. It is cluster-scoped and written by an administrator.
 type CustomResourceDefinition struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitempty"`
+	metav1.ObjectMeta `json:"metadata,omitzero"`
 	// Spec describes the custom resource.
 	Spec DefinitionSpec `json:"spec"`
 	// Status is the observed state. The API server writes it.
-	Status DefinitionStatus `json:"status,omitempty,omitzero"`
+	Status DefinitionStatus `json:"status,omitzero"`
 }
 
 // DefinitionSpec describes the names and versions of a custom resource.
@@ -161,7 +161,7 @@ type DefinitionStatus struct {
 	// Conditions describe the state of the CRD, such as Established and NamesAccepted.
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 	// AcceptedNames holds the names under which the custom resource is served.
-	AcceptedNames DefinitionNames `json:"acceptedNames,omitempty,omitzero"`
+	AcceptedNames DefinitionNames `json:"acceptedNames,omitzero"`
 	// StoredVersions lists the versions in which objects have been stored.
 	StoredVersions []string `json:"storedVersions,omitempty"`
 	// ObservedGeneration is the generation of the CRD that the status describes.

@@ -13,11 +13,11 @@ import (
 // status.
 type Dependency struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitempty"`
+	metav1.ObjectMeta `json:"metadata,omitzero"`
 	// Spec declares the consumer and its target.
 	Spec DependencySpec `json:"spec"`
 	// Status is the observed state. The control plane writes it.
-	Status DependencyStatus `json:"status,omitempty,omitzero"`
+	Status DependencyStatus `json:"status,omitzero"`
 }
 
 // DependencySpec identifies the consumer and its target.
@@ -162,7 +162,7 @@ type DependencyStatus struct {
 	// Rotation is the value of the annotation writ.dev/rotate that the conditions reflect.
 	Rotation string `json:"rotation,omitempty"`
 	// Nodes reports how many nodes have applied the latest network rules.
-	Nodes NodeCounts `json:"nodes,omitempty,omitzero"`
+	Nodes NodeCounts `json:"nodes,omitzero"`
 }
 
 // NodeCounts counts the nodes that enforce a Dependency.

@@ -24,8 +24,8 @@ func TestDocs(t *testing.T) {
 		if docs[""] == "" {
 			t.Errorf("%s is not described", s.Name())
 		}
-		for i := range s.NumField() {
-			f := s.Field(i)
+		for f := range s.Fields() {
+			f := f
 			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 			if name != "" && name != "metadata" && docs[name] == "" {
 				t.Errorf("%s.%s is not described", s.Name(), f.Name)

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"log"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -14,7 +12,7 @@ import (
 // Service redis. The result is ready to be passed to a Client.
 func ExampleEncode() {
 	o, err := api.Encode(api.DependencyKind, &api.Dependency{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web-redis"},
+		Namespace: "shop", Name: "web-redis",
 		Spec: api.DependencySpec{
 			Consumer: api.WorkloadReference{Kind: "Deployment", Name: "web"},
 			Target:   api.DependencyTarget{Service: &api.ServiceTarget{Name: "redis"}},

@@ -28,11 +28,11 @@ const (
 // After its deletion, the instance runs until its last Dependency is gone.
 type ServiceInstance struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitempty"`
+	metav1.ObjectMeta `json:"metadata,omitzero"`
 	// Spec declares the class, the version and the parameters.
 	Spec ServiceInstanceSpec `json:"spec"`
 	// Status is the observed state. The control plane writes it.
-	Status ServiceInstanceStatus `json:"status,omitempty,omitzero"`
+	Status ServiceInstanceStatus `json:"status,omitzero"`
 }
 
 // ServiceInstanceSpec says what to provision.

@@ -147,7 +147,7 @@ func (c *LogCollector) Decode(r io.Reader, prefix string) error {
 	}
 	c.Merge(header.LogResult)
 	for range header.Count {
-		line := LogLine{LogSource: LogSource{Namespace: c.Query.Namespace}}
+		line := LogLine{Namespace: c.Query.Namespace}
 		if err := in.Decode(&line); err != nil {
 			return fmt.Errorf("read log search result: %w", err)
 		}

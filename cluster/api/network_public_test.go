@@ -19,7 +19,7 @@ func TestFindNonPublic(t *testing.T) {
 	machines := []netip.Addr{netip.MustParseAddr("198.51.100.1"), netip.MustParseAddr("2001:db8::1")}
 
 	for list, want := range map[string]bool{public: false, other: true} {
-		for _, text := range strings.Fields(list) {
+		for text := range strings.FieldsSeq(list) {
 			address, _ := netip.ParseAddr(text)
 			if r, got := networks.FindNonPublic(address, machines); got != want {
 				t.Errorf("%s is not public: %v (%v), want %v", text, got, r, want)

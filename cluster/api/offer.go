@@ -25,11 +25,11 @@ const (
 // provides the Service writes it, or the control plane provisions it from a Blueprint.
 type Offer struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitempty"`
+	metav1.ObjectMeta `json:"metadata,omitzero"`
 	// Spec declares the workload behind the Service and who may use it.
 	Spec OfferSpec `json:"spec"`
 	// Status is the observed state. The control plane writes it.
-	Status OfferStatus `json:"status,omitempty,omitzero"`
+	Status OfferStatus `json:"status,omitzero"`
 }
 
 // OfferSpec holds the terms on which a provider offers a Service.

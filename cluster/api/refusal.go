@@ -46,7 +46,7 @@ func Invalid(k Kind, name string, problems []Problem) error {
 // code of the first error, and causes for every error, whose fields start with
 // "operations[i]".
 func TransactionError(ops []Operation, errs []error) error {
-	s := metav1.Status{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: metav1.StatusFailure, Details: &metav1.StatusDetails{Group: Group, Kind: "Transaction"}}
+	s := metav1.Status{APIVersion: "v1", Kind: "Status", Status: metav1.StatusFailure, Details: &metav1.StatusDetails{Group: Group, Kind: "Transaction"}}
 	var lines []string
 	for i, err := range errs {
 		if err == nil {

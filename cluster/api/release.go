@@ -15,7 +15,7 @@ import (
 // The writ command and Git sync write it on behalf of the user who applies.
 type Release struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitempty"`
+	metav1.ObjectMeta `json:"metadata,omitzero"`
 	// Spec records the latest apply and the objects that the release owns.
 	Spec ReleaseSpec `json:"spec"`
 }
@@ -61,7 +61,7 @@ type ReleaseSpec struct {
 	// RenamedFrom lists the releases that this release continues, oldest first.
 	RenamedFrom []FormerRelease `json:"renamedFrom,omitempty"`
 	// Journal is set until every step of the last apply has passed.
-	Journal ReleaseJournal `json:"journal,omitempty,omitzero"`
+	Journal ReleaseJournal `json:"journal,omitzero"`
 }
 
 // FormerRelease identifies a release at the time that it was renamed.
@@ -145,7 +145,7 @@ func (s PlanSummary) String() string {
 // are deleted.
 type ReleaseRevision struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitempty"`
+	metav1.ObjectMeta `json:"metadata,omitzero"`
 	// Spec records the apply. It is immutable.
 	Spec ReleaseRevisionSpec `json:"spec"`
 }

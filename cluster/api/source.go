@@ -54,11 +54,11 @@ const (
 // and the sync controller writes its status.
 type Source struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitempty"`
+	metav1.ObjectMeta `json:"metadata,omitzero"`
 	// Spec defines what to sync and how.
 	Spec SourceSpec `json:"spec"`
 	// Status is the observed state. The sync controller writes it.
-	Status SourceStatus `json:"status,omitempty,omitzero"`
+	Status SourceStatus `json:"status,omitzero"`
 }
 
 // ErasedInput is what sync leaves of the value of a secret input in a Source's spec. It applies no
@@ -97,7 +97,7 @@ type SourceSpec struct {
 	// default) reverts them, and "report" only lists them in status.drift.
 	Drift string `json:"drift,omitempty"`
 	// Gates defines which plans require approval.
-	Gates SourceGates `json:"gates,omitempty,omitzero"`
+	Gates SourceGates `json:"gates,omitzero"`
 	// SecretRef names a Secret in the same namespace with the credentials: username and
 	// password for https, plus ca.crt for a private CA; ssh-privatekey and known_hosts
 	// for ssh.
@@ -286,7 +286,7 @@ type SourceStatus struct {
 	// Release is the release that owns the objects, as "namespace/name".
 	Release string `json:"release,omitempty"`
 	// AppliedAt is the time of the last apply.
-	AppliedAt metav1.Time `json:"appliedAt,omitempty,omitzero"`
+	AppliedAt metav1.Time `json:"appliedAt,omitzero"`
 	// Pending is the plan awaiting approval.
 	Pending *SourcePending `json:"pending,omitempty"`
 	// Drift lists uncorrected differences between the cluster and the configuration.
@@ -371,7 +371,7 @@ type SourceRollout struct {
 	Release string `json:"release,omitempty"`
 	// StartedAt is when the manifests were applied. It is unset for a drift
 	// correction.
-	StartedAt metav1.Time `json:"startedAt,omitempty,omitzero"`
+	StartedAt metav1.Time `json:"startedAt,omitzero"`
 	// ReadyRevision is the last revision of the release that was ready.
 	ReadyRevision int64 `json:"readyRevision,omitempty"`
 	// ReadyCommit is the commit of the last revision that was ready.

@@ -31,7 +31,7 @@ type form struct {
 // negotiate picks the first form in Accept that is served. What only asks for
 // protobuf is answered with JSON: its clients look at the Content-Type.
 func negotiate(r *http.Request) form {
-	for _, clause := range strings.Split(r.Header.Get("Accept"), ",") {
+	for clause := range strings.SplitSeq(r.Header.Get("Accept"), ",") {
 		media, params, err := parseMedia(strings.TrimSpace(clause))
 		if err != nil {
 			continue
@@ -55,7 +55,7 @@ func negotiate(r *http.Request) form {
 // acceptable refuses who can read none of the forms of an object. Accept that
 // makes no sense is taken as any.
 func acceptable(r *http.Request) error {
-	for _, clause := range strings.Split(r.Header.Get("Accept"), ",") {
+	for clause := range strings.SplitSeq(r.Header.Get("Accept"), ",") {
 		media, _, err := parseMedia(strings.TrimSpace(clause))
 		if err != nil {
 			return nil
@@ -168,8 +168,7 @@ func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 }
 
 func statusOf(err error) metav1.Status {
-	var tooLarge *http.MaxBytesError
-	if errors.As(err, &tooLarge) {
+	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		err = apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("limit is %d bytes", tooLarge.Limit))
 	}
 	var s apierrors.APIStatus

@@ -68,7 +68,7 @@ func TestClientGoApply(t *testing.T) {
 		t.Errorf("resourceVersion of an object that is not there: %v", err)
 	}
 	// Other writes are noted as well.
-	up, err := cms.Create(ctx, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "y"}, Data: map[string]string{"b": "2"}}, metav1.CreateOptions{FieldManager: "three"})
+	up, err := cms.Create(ctx, &corev1.ConfigMap{Name: "y", Data: map[string]string{"b": "2"}}, metav1.CreateOptions{FieldManager: "three"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -42,7 +42,7 @@ func TestClientset(t *testing.T) {
 			cs := clientset(t, h.rest(t, protobuf))
 			ctx := t.Context()
 			cms := cs.CoreV1().ConfigMaps("default")
-			made, err := cms.Create(ctx, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{GenerateName: "x-"}, Data: map[string]string{"a": "1"}}, metav1.CreateOptions{})
+			made, err := cms.Create(ctx, &corev1.ConfigMap{GenerateName: "x-", Data: map[string]string{"a": "1"}}, metav1.CreateOptions{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -101,7 +101,7 @@ func TestClientset(t *testing.T) {
 func deploymentScale(t *testing.T, cs *kubernetes.Clientset) {
 	t.Helper()
 	labels := map[string]string{"app": "x"}
-	d := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: "d"}, Spec: appsv1.DeploymentSpec{
+	d := &appsv1.Deployment{Name: "d", Spec: appsv1.DeploymentSpec{
 		Selector: &metav1.LabelSelector{MatchLabels: labels},
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "c", Image: "i@sha256:0000000000000000000000000000000000000000000000000000000000000000"}}}}}}
 	ds := cs.AppsV1().Deployments("default")
@@ -136,7 +136,7 @@ func TestInformer(t *testing.T) {
 	defer cancel()
 	create := func(name string) {
 		t.Helper()
-		if _, err := cs.CoreV1().ConfigMaps("default").Create(ctx, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name}}, metav1.CreateOptions{}); err != nil {
+		if _, err := cs.CoreV1().ConfigMaps("default").Create(ctx, &corev1.ConfigMap{Name: name}, metav1.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -214,19 +214,19 @@ func TestPodLife(t *testing.T) {
 	if _, err := sys.Create(ctx, must(t, `{"apiVersion":"v1","kind":"Node","metadata":{"name":"n1"}}`)); err != nil {
 		t.Fatal(err)
 	}
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "p"}, Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "c", Image: "i@sha256:0000000000000000000000000000000000000000000000000000000000000000"}}}}
+	pod := &corev1.Pod{Name: "p", Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "c", Image: "i@sha256:0000000000000000000000000000000000000000000000000000000000000000"}}}}
 	pods := cs.CoreV1().Pods("default")
 	if _, err := pods.Create(ctx, pod, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	if err := pods.Bind(ctx, &corev1.Binding{ObjectMeta: metav1.ObjectMeta{Name: "p"}, Target: corev1.ObjectReference{Kind: "Node", Name: "n1"}}, metav1.CreateOptions{}); err != nil {
+	if err := pods.Bind(ctx, &corev1.Binding{Name: "p", Target: corev1.ObjectReference{Kind: "Node", Name: "n1"}}, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	p, err := pods.Get(ctx, "p", metav1.GetOptions{})
 	if err != nil || p.Spec.NodeName != "n1" || p.Status.PodIP == "" || len(p.Status.PodIPs) != 1 {
 		t.Fatalf("bound: %v %+v", err, p)
 	}
-	if err := pods.Bind(ctx, &corev1.Binding{ObjectMeta: metav1.ObjectMeta{Name: "p"}, Target: corev1.ObjectReference{Kind: "Node", Name: "n1"}}, metav1.CreateOptions{}); !apierrors.IsConflict(err) {
+	if err := pods.Bind(ctx, &corev1.Binding{Name: "p", Target: corev1.ObjectReference{Kind: "Node", Name: "n1"}}, metav1.CreateOptions{}); !apierrors.IsConflict(err) {
 		t.Errorf("bound twice: %v", err)
 	}
 	if _, err := pods.GetLogs("p", &corev1.PodLogOptions{}).DoRaw(ctx); !apierrors.IsServiceUnavailable(err) {

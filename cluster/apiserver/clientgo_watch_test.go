@@ -27,7 +27,7 @@ func TestCreatedJustAfterList(t *testing.T) {
 			t.Fatal(err)
 		}
 		name := fmt.Sprintf("c%d", i)
-		if _, err := maps.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name}}, metav1.CreateOptions{}); err != nil {
+		if _, err := maps.Create(t.Context(), &corev1.ConfigMap{Name: name}, metav1.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}
 		w, err := maps.Watch(t.Context(), metav1.ListOptions{ResourceVersion: l.ResourceVersion})
@@ -46,7 +46,7 @@ func TestCreatedJustAfterList(t *testing.T) {
 func TestWatchFromDeletion(t *testing.T) {
 	t.Parallel()
 	maps := clientset(t, start(t).rest(t, false)).CoreV1().ConfigMaps("default")
-	made, err := maps.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "x"}}, metav1.CreateOptions{})
+	made, err := maps.Create(t.Context(), &corev1.ConfigMap{Name: "x"}, metav1.CreateOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +90,7 @@ func TestDeafWatcher(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	cm := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "x"}, Data: map[string]string{"a": strings.Repeat("x", 200<<10)}}
+	cm := &corev1.ConfigMap{Name: "x", Data: map[string]string{"a": strings.Repeat("x", 200<<10)}}
 	if _, err := maps.Create(t.Context(), cm, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}

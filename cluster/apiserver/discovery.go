@@ -133,7 +133,7 @@ func (d *discovery) addVirtual(group, of, resource string, v virtualResource) {
 func (d *discovery) encode() error {
 	meta := metav1.TypeMeta{Kind: "APIGroupDiscoveryList", APIVersion: "apidiscovery.k8s.io/v2"}
 	core, groups := apidiscoveryv2.APIGroupDiscoveryList{TypeMeta: meta}, apidiscoveryv2.APIGroupDiscoveryList{TypeMeta: meta}
-	list := metav1.APIGroupList{TypeMeta: metav1.TypeMeta{Kind: "APIGroupList", APIVersion: "v1"}}
+	list := metav1.APIGroupList{Kind: "APIGroupList", APIVersion: "v1"}
 	put := func(path string, v any) error {
 		b, err := object.Marshal(v)
 		d.documents[path] = b
@@ -142,8 +142,8 @@ func (d *discovery) encode() error {
 	for _, g := range d.groupOrder {
 		// The version that is preferred comes first.
 		slices.SortFunc(d.versions[g], func(a, b string) int { return -version.CompareKubeAwareVersionStrings(a, b) })
-		all := apidiscoveryv2.APIGroupDiscovery{}
-		all.Name = g
+		all := apidiscoveryv2.APIGroupDiscovery{
+			Name: g}
 		group := metav1.APIGroup{Name: g}
 		for _, v := range d.versions[g] {
 			gv := schema.GroupVersion{Group: g, Version: v}.String()
@@ -153,7 +153,7 @@ func (d *discovery) encode() error {
 			if g == "" {
 				path = "/api/" + v
 			}
-			if err := put(path, metav1.APIResourceList{TypeMeta: metav1.TypeMeta{Kind: "APIResourceList", APIVersion: "v1"}, GroupVersion: gv, APIResources: d.legacyOf[gv]}); err != nil {
+			if err := put(path, metav1.APIResourceList{Kind: "APIResourceList", APIVersion: "v1", GroupVersion: gv, APIResources: d.legacyOf[gv]}); err != nil {
 				return err
 			}
 		}
@@ -169,7 +169,7 @@ func (d *discovery) encode() error {
 			return err
 		}
 	}
-	versions := metav1.APIVersions{TypeMeta: metav1.TypeMeta{Kind: "APIVersions"}, Versions: []string{"v1"}, ServerAddressByClientCIDRs: []metav1.ServerAddressByClientCIDR{}}
+	versions := metav1.APIVersions{Kind: "APIVersions", Versions: []string{"v1"}, ServerAddressByClientCIDRs: []metav1.ServerAddressByClientCIDR{}}
 	if err := put("/api", versions); err != nil {
 		return err
 	}
@@ -190,7 +190,7 @@ func etag(b []byte) string { return fmt.Sprintf("%q", fmt.Sprintf("%X", sha256.S
 // aggregated says whether the client prefers the aggregated form: the first
 // clause of Accept that is served decides.
 func aggregated(r *http.Request) bool {
-	for _, clause := range strings.Split(r.Header.Get("Accept"), ",") {
+	for clause := range strings.SplitSeq(r.Header.Get("Accept"), ",") {
 		media, p, err := mime.ParseMediaType(strings.TrimSpace(clause))
 		if err != nil {
 			continue

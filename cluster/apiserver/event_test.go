@@ -25,7 +25,7 @@ func TestEventForms(t *testing.T) {
 		}
 		defer w.Stop()
 		e := &eventsv1.Event{
-			ObjectMeta: metav1.ObjectMeta{Name: "e"}, EventTime: metav1.NowMicro(), ReportingController: "shop.example/c", ReportingInstance: "c-1",
+			Name: "e", EventTime: metav1.NowMicro(), ReportingController: "shop.example/c", ReportingInstance: "c-1",
 			Action: "Open", Reason: "Opened", Type: corev1.EventTypeNormal, Note: "the shop is open", Regarding: corev1.ObjectReference{Kind: "ConfigMap", Namespace: "default", Name: "x"},
 		}
 		if _, err := newer.Create(ctx, e, metav1.CreateOptions{}); err != nil {

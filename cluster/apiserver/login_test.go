@@ -35,7 +35,7 @@ func encodeLogin(t *testing.T, token auth.LoginToken, spec api.LoginSpec) object
 	t.Helper()
 	spec.TokenHash = token.Hash()
 	spec.Expires.Time = cmp.Or(spec.Expires.Time, time.Now().Add(time.Hour))
-	login, err := api.Encode(api.LoginKind, &api.Login{ObjectMeta: metav1.ObjectMeta{Name: token.Name}, Spec: spec})
+	login, err := api.Encode(api.LoginKind, &api.Login{Name: token.Name, Spec: spec})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -287,7 +287,7 @@ func references(t *testing.T, where string, b []byte) {
 			if ref, ok := v["$ref"].(string); ok {
 				n++
 				at := any(doc)
-				for _, part := range strings.Split(strings.TrimPrefix(ref, "#/"), "/") {
+				for part := range strings.SplitSeq(strings.TrimPrefix(ref, "#/"), "/") {
 					m, _ := at.(map[string]any)
 					at = m[part]
 				}

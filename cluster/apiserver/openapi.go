@@ -3,6 +3,7 @@ package apiserver
 import (
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"net/http"
 	"reflect"
 	"slices"
@@ -256,8 +257,6 @@ func parameter(name, in string, v2 bool) node {
 		p["schema"] = kind
 		return p
 	}
-	for f, v := range kind {
-		p[f] = v
-	}
+	maps.Copy(p, kind)
 	return p
 }

@@ -153,7 +153,7 @@ func (o *operator) reconcile(ctx context.Context, key string) error {
 	yes := true
 	cm := applycorev1.ConfigMap(w.GetName(), w.GetNamespace()).WithData(map[string]string{"color": color, "by": o.name}).
 		WithOwnerReferences(&applymetav1.OwnerReferenceApplyConfiguration{
-			APIVersion: ptr(w.GetAPIVersion()), Kind: ptr(w.GetKind()), Name: ptr(w.GetName()), UID: ptr(w.GetUID()), Controller: &yes, BlockOwnerDeletion: &yes,
+			APIVersion: new(w.GetAPIVersion()), Kind: new(w.GetKind()), Name: new(w.GetName()), UID: new(w.GetUID()), Controller: &yes, BlockOwnerDeletion: &yes,
 		})
 	if _, err := o.core.CoreV1().ConfigMaps(w.GetNamespace()).Apply(ctx, cm, metav1.ApplyOptions{FieldManager: "widget-operator", Force: true}); err != nil {
 		return err
@@ -168,7 +168,8 @@ func (o *operator) reconcile(ctx context.Context, key string) error {
 	return err
 }
 
-func ptr[T any](v T) *T { return &v }
+//go:fix inline
+func ptr[T any](v T) *T { return new(v) }
 
 // TestOperator runs two operators, of which one leads, and ends the leader.
 func TestOperator(t *testing.T) {

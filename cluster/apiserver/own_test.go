@@ -44,7 +44,7 @@ func TestWorkloadReadsItsDependencies(t *testing.T) {
 		t.Fatal(err)
 	}
 	token := k.run(t, "", "create", "token", "web", "--bound-object-kind=Pod", "--bound-object-name=web", "--bound-object-uid="+pod.Meta().UID)
-	d, err := dynamic.NewForConfig(&rest.Config{Host: h.url, BearerToken: strings.TrimSpace(token), TLSClientConfig: rest.TLSClientConfig{CAData: h.creds.Authority().PEM()}})
+	d, err := dynamic.NewForConfig(&rest.Config{Host: h.url, BearerToken: strings.TrimSpace(token), CAData: h.creds.Authority().PEM()})
 	if err != nil {
 		t.Fatal(err)
 	}

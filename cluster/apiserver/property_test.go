@@ -43,7 +43,7 @@ type history struct {
 func (h *history) do(ctx context.Context) (reason metav1.StatusReason, err error) {
 	name, value := fmt.Sprintf("c%d", h.r.IntN(5)), strconv.Itoa(h.r.IntN(3))
 	was, exists := h.now[name]
-	cm := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name}, Data: map[string]string{"v": value}}
+	cm := &corev1.ConfigMap{Name: name, Data: map[string]string{"v": value}}
 	var dry []string
 	if h.r.IntN(6) == 0 {
 		dry = []string{metav1.DryRunAll}

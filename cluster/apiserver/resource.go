@@ -365,9 +365,9 @@ func (s *Server) delete(w http.ResponseWriter, r *http.Request, c *call, k api.K
 		return s.sendObject(w, r, http.StatusOK, k, out.Object)
 	}
 	s.sendValue(w, r, http.StatusOK, metav1.Status{
-		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"},
-		Status:   metav1.StatusSuccess,
-		Details:  &metav1.StatusDetails{Group: k.Group, Kind: k.Resource, Name: out.Object.Name(), UID: types.UID(out.Object.Meta().UID)},
+		APIVersion: "v1", Kind: "Status",
+		Status:  metav1.StatusSuccess,
+		Details: &metav1.StatusDetails{Group: k.Group, Kind: k.Resource, Name: out.Object.Name(), UID: types.UID(out.Object.Meta().UID)},
 	})
 	return nil
 }

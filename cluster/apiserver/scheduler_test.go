@@ -32,7 +32,7 @@ func runScheduler(ctx context.Context, t *testing.T, c kubernetes.Interface, nam
 		ObjectType:    &corev1.Pod{},
 		Handler: cache.ResourceEventHandlerFuncs{AddFunc: func(added any) {
 			pod := added.(*corev1.Pod)
-			binding := &corev1.Binding{ObjectMeta: metav1.ObjectMeta{Name: pod.Name, UID: pod.UID}, Target: corev1.ObjectReference{Kind: "Node", Name: node}}
+			binding := &corev1.Binding{Name: pod.Name, UID: pod.UID, Target: corev1.ObjectReference{Kind: "Node", Name: node}}
 			if err := c.CoreV1().Pods(pod.Namespace).Bind(ctx, binding, metav1.CreateOptions{}); err != nil && ctx.Err() == nil {
 				t.Errorf("bind %s: %v", pod.Name, err)
 			}
@@ -60,7 +60,7 @@ func TestSecondScheduler(t *testing.T) {
 
 	// Writ's scheduler never chooses the cordoned node.
 	for _, name := range []string{"open", "cordoned"} {
-		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: corev1.NodeSpec{Unschedulable: name == "cordoned"}}
+		node := &corev1.Node{Name: name, Spec: corev1.NodeSpec{Unschedulable: name == "cordoned"}}
 		node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
 		if _, err := admin.CoreV1().Nodes().Create(ctx, node, metav1.CreateOptions{}); err != nil {
 			t.Fatal(err)
@@ -69,7 +69,7 @@ func TestSecondScheduler(t *testing.T) {
 	wg.Go(func() { runScheduler(ctx, t, second, "second", "cordoned") })
 	pods := admin.CoreV1().Pods("default")
 	for i, name := range []string{"second", "", "second", ""} {
-		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("p", i)}, Spec: corev1.PodSpec{SchedulerName: name, Containers: []corev1.Container{{Name: "c", Image: "i"}}}}
+		pod := &corev1.Pod{Name: fmt.Sprint("p", i), Spec: corev1.PodSpec{SchedulerName: name, Containers: []corev1.Container{{Name: "c", Image: "i"}}}}
 		if _, err := pods.Create(ctx, pod, metav1.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}
@@ -98,7 +98,7 @@ func TestBindOperation(t *testing.T) {
 	}
 	defer admin.Close()
 	bind := func(c api.Client, node string) error {
-		o, err := api.Encode(api.Pod, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "p"}, Spec: corev1.PodSpec{NodeName: node}})
+		o, err := api.Encode(api.Pod, &corev1.Pod{Namespace: "default", Name: "p", Spec: corev1.PodSpec{NodeName: node}})
 		if err == nil {
 			_, err = c.Transact(t.Context(), api.Transaction{Operations: []api.Operation{{Action: api.ActionBind, Object: o}}})
 		}

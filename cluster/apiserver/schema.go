@@ -126,8 +126,8 @@ func (s *schemas) define(t reflect.Type) string {
 // required ones.
 func (s *schemas) fields(t reflect.Type, props node) (required []string) {
 	docs := api.FindDocs(t)
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for f := range t.Fields() {
+		f := f
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		if name == "-" || !f.IsExported() {
 			continue

@@ -106,7 +106,7 @@ func tableParts(t *metav1.Table) ([][]byte, error) {
 
 // newTable makes a table without rows.
 func newTable(columns []column) *metav1.Table {
-	t := &metav1.Table{TypeMeta: metav1.TypeMeta{APIVersion: "meta.k8s.io/v1", Kind: "Table"}, Rows: []metav1.TableRow{}, ColumnDefinitions: []metav1.TableColumnDefinition{}}
+	t := &metav1.Table{APIVersion: "meta.k8s.io/v1", Kind: "Table", Rows: []metav1.TableRow{}, ColumnDefinitions: []metav1.TableColumnDefinition{}}
 	for i, c := range columns {
 		d := metav1.TableColumnDefinition{Name: c.name, Type: c.kind, Description: c.description}
 		if i == 0 {

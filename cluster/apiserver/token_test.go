@@ -25,7 +25,7 @@ const accountPod = `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"web","na
 // holding returns a client with a bearer token and nothing else.
 func (h *harness) holding(t testing.TB, token string) *kubernetes.Clientset {
 	t.Helper()
-	c, err := kubernetes.NewForConfig(&rest.Config{Host: h.url, BearerToken: token, TLSClientConfig: rest.TLSClientConfig{CAData: h.creds.Authority().PEM()}})
+	c, err := kubernetes.NewForConfig(&rest.Config{Host: h.url, BearerToken: token, CAData: h.creds.Authority().PEM()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -91,7 +91,7 @@ func measuredTable(all []measured) *metav1.Table {
 	for _, m := range all {
 		cpu := resource.NewMilliQuantity(m.usage.Cpu().MilliValue(), resource.DecimalSI)
 		row := metav1.TableRow{Cells: []any{m.meta.Name, cpu.String(), m.usage.Memory().String(), m.window.Duration.String()}}
-		if b, err := object.Marshal(metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "meta.k8s.io/v1", Kind: "PartialObjectMetadata"}, ObjectMeta: m.meta}); err == nil {
+		if b, err := object.Marshal(metav1.PartialObjectMetadata{APIVersion: "meta.k8s.io/v1", Kind: "PartialObjectMetadata", ObjectMeta: m.meta}); err == nil {
 			row.Object = runtime.RawExtension{Raw: b}
 		}
 		t.Rows = append(t.Rows, row)

@@ -193,7 +193,7 @@ func (s *Server) bind(w http.ResponseWriter, r *http.Request, c *call) error {
 		return err
 	}
 	warn(w, out.Warnings)
-	s.sendValue(w, r, http.StatusCreated, metav1.Status{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: metav1.StatusSuccess, Code: http.StatusCreated})
+	s.sendValue(w, r, http.StatusCreated, metav1.Status{APIVersion: "v1", Kind: "Status", Status: metav1.StatusSuccess, Code: http.StatusCreated})
 	return nil
 }
 

@@ -295,7 +295,7 @@ func (c *Client) Delete(ctx context.Context, k object.Key, uid string) error {
 
 // DeleteWith is like [Client.Delete], with options.
 func (c *Client) DeleteWith(ctx context.Context, k object.Key, o DeleteOptions) error {
-	d := metav1.DeleteOptions{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "DeleteOptions"}}
+	d := metav1.DeleteOptions{APIVersion: "v1", Kind: "DeleteOptions"}
 	d.GracePeriodSeconds = o.GracePeriodSeconds
 	if o.UID != "" {
 		d.Preconditions = metav1.NewUIDPreconditions(o.UID)

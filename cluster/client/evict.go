@@ -20,8 +20,8 @@ func (c *Client) Evict(ctx context.Context, namespace, name, uid string) error {
 		return err
 	}
 	body, err := object.Marshal(policyv1.Eviction{
-		TypeMeta:      metav1.TypeMeta{APIVersion: "policy/v1", Kind: "Eviction"},
-		ObjectMeta:    metav1.ObjectMeta{Namespace: namespace, Name: name},
+		APIVersion: "policy/v1", Kind: "Eviction",
+		Namespace: namespace, Name: name,
 		DeleteOptions: metav1.NewPreconditionDeleteOptions(uid),
 	})
 	if err != nil {

@@ -9,7 +9,6 @@ import (
 	"os"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
@@ -30,8 +29,8 @@ func Example() {
 	defer c.Close()
 
 	settings, err := api.Encode(api.ConfigMap, &corev1.ConfigMap{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "settings", Labels: map[string]string{"app": "web"}},
-		Data:       map[string]string{"color": "blue"},
+		Namespace: "default", Name: "settings", Labels: map[string]string{"app": "web"},
+		Data: map[string]string{"color": "blue"},
 	})
 	if err != nil {
 		log.Panic(err)

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
@@ -30,9 +29,9 @@ func echoQuery(w http.ResponseWriter, r *http.Request) {
 // connectWithSecret returns a client of an API server that has the Secret shop/login.
 func connectWithSecret(t *testing.T, values map[string]string) *client.Client {
 	secret := corev1.Secret{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"},
-		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "login"},
-		Data:       map[string][]byte{},
+		APIVersion: "v1", Kind: "Secret",
+		Namespace: "shop", Name: "login",
+		Data: map[string][]byte{},
 	}
 	for key, value := range values {
 		secret.Data[key] = []byte(value)

@@ -31,7 +31,7 @@ func TestHeartbeatsTakeTheMainLoop(t *testing.T) {
 	sent := make(chan error, 1)
 	go func() {
 		// This is how transports know a heartbeat: a term, a leader and nothing else.
-		beat := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, Addr: []byte("leader")}, Term: 1}
+		beat := &raft.AppendEntriesRequest{ProtocolVersion: raft.ProtocolVersionMax, Addr: []byte("leader"), Term: 1}
 		sent <- leader.AppendEntries("follower", follower.LocalAddr(), beat, &raft.AppendEntriesResponse{})
 	}()
 	select {

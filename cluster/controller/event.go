@@ -63,7 +63,7 @@ func (e Env) record(ctx context.Context, component string, o object.Object, even
 		return err
 	}
 	next, err := api.Encode(api.EventKind, &corev1.Event{
-		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name},
+		Namespace: namespace, Name: name,
 		InvolvedObject: corev1.ObjectReference{
 			APIVersion: o.APIVersion(), Kind: o.Kind(), Namespace: o.Namespace(), Name: o.Name(),
 			UID: types.UID(o.Meta().UID), ResourceVersion: o.Meta().ResourceVersion,

@@ -11,7 +11,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/controllers/internal/node"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/registry"
@@ -38,7 +37,7 @@ func inWorld(t *testing.T, f func(w *world)) {
 		if err := w.system.Bootstrap(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		c, err := node.New(node.Options{Env: controller.Env{Client: w.system}, EvictAfter: time.Minute})
+		c, err := node.New(node.Options{Client: w.system, EvictAfter: time.Minute})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,6 +11,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/api/resource"
 
@@ -117,14 +118,14 @@ func (c *comparison) positional(s shape, path string, old, new []any) {
 
 // order is the sequence of those elements that the other list has too.
 func order(keys []string, list []any, other map[string]int) string {
-	text := ""
+	var text strings.Builder
 	for _, element := range list {
 		k := elementKey(keys, element)
 		if _, ok := other[k]; ok {
-			text += k + "\n"
+			text.WriteString(k + "\n")
 		}
 	}
-	return text
+	return text.String()
 }
 
 func keyList(keys []string, list []any) []any {

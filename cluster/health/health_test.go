@@ -10,7 +10,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/util/cert"
 
 	"github.com/writ-dev/writ/cluster/alerting"
@@ -26,10 +25,10 @@ func newHealthyFacts() Facts {
 	f := Facts{
 		Now:       now,
 		Servers:   ServerStatus{Server: "s0", Quorum: true, Voters: 3, ReachableVoters: 3, CallerClock: new(api.ClockOffset)},
-		Nodes:     []*corev1.Node{{ObjectMeta: metav1.ObjectMeta{Name: "n"}}},
+		Nodes:     []*corev1.Node{{Name: "n"}},
 		Agents:    []api.NodeHealth{{Name: "n", Clock: new(api.ClockOffset), CertificateExpires: now.Add(122 * day), Disk: disk, VolumeDisk: disk, Ports: []api.PublishedPort{}}},
 		Workloads: new(WorkloadFacts),
-		Volumes:   []*corev1.PersistentVolume{{ObjectMeta: metav1.ObjectMeta{Name: "v", Annotations: map[string]string{}}}},
+		Volumes:   []*corev1.PersistentVolume{{Name: "v", Annotations: map[string]string{}}},
 		Backup:    &api.BackupRecord{Objects: now.Add(-day), Volumes: now.Add(-day)},
 	}
 	f.Servers.Leader, f.Servers.CAExpires = "s0", now.Add(3000*day)

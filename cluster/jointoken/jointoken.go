@@ -87,9 +87,9 @@ func summarizeData(s *corev1.Secret) string {
 func storeToken(ctx context.Context, c api.Client, ca []byte, expires time.Time, forServers bool) (Token, error) {
 	t := Token{ID: randomHex(idBytes), secret: randomHex(secretBytes), caHash: hash(ca)}
 	s := &corev1.Secret{
-		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: namePrefix + t.ID},
-		Type:       secretType,
-		Data:       map[string][]byte{"sha256": []byte(hash([]byte(t.Text()))), "expires": []byte(expires.UTC().Format(time.RFC3339))},
+		Namespace: metav1.NamespaceSystem, Name: namePrefix + t.ID,
+		Type: secretType,
+		Data: map[string][]byte{"sha256": []byte(hash([]byte(t.Text()))), "expires": []byte(expires.UTC().Format(time.RFC3339))},
 	}
 	if forServers {
 		s.Annotations = map[string]string{serverAnnotation: summarizeData(s)}

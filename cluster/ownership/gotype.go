@@ -21,7 +21,7 @@ func (r *reader) goType(t reflect.Type) string {
 	}
 	r.done[name] = true
 	m := &smd.Map{ElementRelationship: smd.Separable, Fields: r.goFields(t)}
-	r.parser.Schema.Types = append(r.parser.Schema.Types, smd.TypeDef{Name: name, Atom: smd.Atom{Map: m}})
+	r.parser.Schema.Types = append(r.parser.Schema.Types, smd.TypeDef{Name: name, Map: m})
 	return name
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -241,9 +242,7 @@ func (j *judge) shared() map[string]any {
 		}
 	}
 	values := make(map[string]any, len(j.values)+4)
-	for k, v := range j.values {
-		values[k] = v
-	}
+	maps.Copy(values, j.values)
 	return values
 }
 

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	. "github.com/writ-dev/writ/cluster/internal/clustertest"
@@ -25,7 +24,7 @@ func install(spec, binding string) Step {
 // wantWarning creates a Secret and expects one warning that contains text.
 func wantWarning(text string) Step {
 	return func(ctx context.Context, c *registry.Client) error {
-		o, err := api.Encode(api.Secret, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "a"}})
+		o, err := api.Encode(api.Secret, &corev1.Secret{Namespace: "default", Name: "a"})
 		if err != nil {
 			return err
 		}

@@ -85,10 +85,8 @@ func goType(t reflect.Type, open []reflect.Type) *expression.Type {
 	case reflect.Map:
 		return &expression.Type{Kind: expression.Map, Elem: goType(t.Elem(), open)}
 	case reflect.Struct:
-		for _, o := range open {
-			if o == t {
-				return expression.AnyType // it contains itself
-			}
+		if slices.Contains(open, t) {
+			return expression.AnyType // it contains itself
 		}
 		r := record(t.PkgPath()+"."+t.Name(), map[string]*expression.Type{})
 		goFields(r.Fields, t, append(open, t))

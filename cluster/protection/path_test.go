@@ -65,7 +65,7 @@ func TestPathsThatCoverSomethingElse(t *testing.T) {
 
 // buildIngress takes annotations as "key=value key=value". A key without a domain is one of ingress-nginx.
 func buildIngress(annotations string) *networkingv1.Ingress {
-	in := &networkingv1.Ingress{ObjectMeta: metav1.ObjectMeta{Namespace: "team"}}
+	in := &networkingv1.Ingress{Namespace: "team"}
 	for text := range strings.FieldsSeq(annotations) {
 		key, value, _ := strings.Cut(text, "=")
 		if !strings.Contains(key, "/") {

@@ -33,7 +33,7 @@ func Take(q *corev1.ResourceQuota, k api.Kind, o object.Object) corev1.ResourceL
 
 // TakePods is what n equal pods take of a quota.
 func TakePods(q *corev1.ResourceQuota, spec *corev1.PodSpec, n int64) corev1.ResourceList {
-	o, err := api.Encode(api.Pod, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: q.Namespace, Name: "pod"}, Spec: *spec})
+	o, err := api.Encode(api.Pod, &corev1.Pod{Namespace: q.Namespace, Name: "pod", Spec: *spec})
 	if err != nil {
 		return nil
 	}

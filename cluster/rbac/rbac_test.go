@@ -7,7 +7,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	rbacv1 "k8s.io/api/rbac/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
@@ -40,9 +39,9 @@ func binding(t testing.TB, namespace, name, kind, role string, subjects ...rbacv
 	t.Helper()
 	ref := rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: kind, Name: role}
 	if namespace == "" {
-		return encode(t, api.ClusterRoleBinding, &rbacv1.ClusterRoleBinding{ObjectMeta: metav1.ObjectMeta{Name: name}, RoleRef: ref, Subjects: subjects})
+		return encode(t, api.ClusterRoleBinding, &rbacv1.ClusterRoleBinding{Name: name, RoleRef: ref, Subjects: subjects})
 	}
-	return encode(t, api.RoleBinding, &rbacv1.RoleBinding{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}, RoleRef: ref, Subjects: subjects})
+	return encode(t, api.RoleBinding, &rbacv1.RoleBinding{Namespace: namespace, Name: name, RoleRef: ref, Subjects: subjects})
 }
 
 func user(name string) rbacv1.Subject {
@@ -55,7 +54,7 @@ func TestDecide(t *testing.T) {
 		binding(t, "", "auditors", "ClusterRole", "view", rbacv1.Subject{Kind: rbacv1.GroupKind, Name: "auditors"}),
 		binding(t, "shop", "ci", "Role", "deployer", rbacv1.Subject{Kind: rbacv1.ServiceAccountKind, Name: "ci"}, rbacv1.Subject{Kind: rbacv1.ServiceAccountKind, Name: "ci", Namespace: "build"}),
 		binding(t, "shop", "broken", "Role", "gone", user("bob"), user("jane")),
-		encode(t, api.Role, &rbacv1.Role{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "deployer"}, Rules: []rbacv1.PolicyRule{
+		encode(t, api.Role, &rbacv1.Role{Namespace: "shop", Name: "deployer", Rules: []rbacv1.PolicyRule{
 			{Verbs: []string{"patch"}, APIGroups: []string{"apps"}, Resources: []string{"deployments"}, ResourceNames: []string{"web"}},
 			{Verbs: []string{"update"}, APIGroups: []string{"*"}, Resources: []string{"*/scale"}},
 		}})))
@@ -203,7 +202,7 @@ func TestDefaultsAggregate(t *testing.T) {
 	if len(rbac.Missing(by["view"].Rules, by["edit"].Rules)) == 0 {
 		t.Error("view has all of edit")
 	}
-	extra := &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "z", Labels: map[string]string{"rbac.authorization.k8s.io/aggregate-to-view": "true"}},
+	extra := &rbacv1.ClusterRole{Name: "z", Labels: map[string]string{"rbac.authorization.k8s.io/aggregate-to-view": "true"},
 		Rules: []rbacv1.PolicyRule{{Verbs: []string{"get"}, APIGroups: []string{"example.com"}, Resources: []string{"widgets"}}}}
 	got := rbac.Aggregate(by["view"], append(all, extra))
 	if diff := cmp.Diff(append(by["view"].Rules, extra.Rules...), got); diff != "" {

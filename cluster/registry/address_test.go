@@ -38,9 +38,7 @@ func TestAddressesUnderConcurrency(t *testing.T) {
 	}
 	var wg sync.WaitGroup
 	for g := range 8 {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			c := clients[g%2]
 			for i := range 20 {
 				name := fmt.Sprintf("o-%d-%d", g, i)
@@ -56,7 +54,7 @@ func TestAddressesUnderConcurrency(t *testing.T) {
 					t.Errorf("bind: %v", err)
 				}
 			}
-		}()
+		})
 	}
 	wg.Wait()
 	holders := map[string]string{}

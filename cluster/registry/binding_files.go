@@ -3,6 +3,7 @@ package registry
 import (
 	"cmp"
 	"fmt"
+	"maps"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
@@ -105,9 +106,7 @@ func (t *tx) addBinding(files *api.BindingFiles, d *api.Dependency, sign func(*a
 	for name, content := range resolved.Files {
 		files.Bindings[access.NameBinding(d)+"/"+name] = content
 	}
-	for name, value := range resolved.Variables {
-		files.Variables[name] = value
-	}
+	maps.Copy(files.Variables, resolved.Variables)
 	return nil
 }
 

@@ -19,8 +19,8 @@ func TestLoginRightsEndAtExpiry(t *testing.T) {
 	start := w.now
 	for name, lifetime := range map[string]time.Duration{"ann": time.Hour, "bob": 2 * time.Hour} {
 		login, err := api.Encode(api.LoginKind, &api.Login{
-			ObjectMeta: metav1.ObjectMeta{Name: name},
-			Spec:       api.LoginSpec{Role: "view", AllNamespaces: true, Expires: metav1.NewTime(start.Add(lifetime)), TokenHash: strings.Repeat("a", 64)},
+			Name: name,
+			Spec: api.LoginSpec{Role: "view", AllNamespaces: true, Expires: metav1.NewTime(start.Add(lifetime)), TokenHash: strings.Repeat("a", 64)},
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -106,7 +106,7 @@ func (c *Client) ListPage(_ context.Context, k api.Kind, o api.ListOptions, p Pa
 			candidates = slices.Values(found)
 		}
 	}
-	out := &Page{List: api.List{Revision: snap.Revision()}}
+	out := &Page{Revision: snap.Revision()}
 	for item := range candidates {
 		if after != nil && !later(item, after) {
 			continue

@@ -68,8 +68,8 @@ func (c *Client) commitUnverifiedNodes(ctx context.Context, list func(*tx) []str
 
 func (t *tx) stageUnverifiedNodes(nodes []string) error {
 	text, err := json.Marshal(metav1.PartialObjectMetadata{
-		TypeMeta:   metav1.TypeMeta{APIVersion: recordGroup + "/" + recordVersion, Kind: restoreRecord.Kind},
-		ObjectMeta: metav1.ObjectMeta{Name: restoreRecord.Name, Annotations: map[string]string{"unverified": strings.Join(nodes, " ")}},
+		APIVersion: recordGroup + "/" + recordVersion, Kind: restoreRecord.Kind,
+		Name: restoreRecord.Name, Annotations: map[string]string{"unverified": strings.Join(nodes, " ")},
 	})
 	if err != nil {
 		return err

@@ -27,8 +27,8 @@ func (c *Client) Scale(ctx context.Context, key object.Key) (*autoscalingv1.Scal
 func (r *Registry) scaleOf(o object.Object) *autoscalingv1.Scale {
 	m := o.Meta()
 	s := &autoscalingv1.Scale{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "autoscaling/v1", Kind: "Scale"},
-		ObjectMeta: metav1.ObjectMeta{Name: m.Name, Namespace: m.Namespace, UID: types.UID(m.UID), ResourceVersion: m.ResourceVersion},
+		APIVersion: "autoscaling/v1", Kind: "Scale",
+		Name: m.Name, Namespace: m.Namespace, UID: types.UID(m.UID), ResourceVersion: m.ResourceVersion,
 	}
 	_ = s.CreationTimestamp.UnmarshalQueryParameter(m.CreationTimestamp)
 	tree := o.Tree()

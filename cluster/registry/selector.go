@@ -101,12 +101,7 @@ func (s *selector) selectable(name string) bool {
 	if k.Custom {
 		return slices.Contains(s.custom, name)
 	}
-	for _, f := range fieldNames[k.Kind] {
-		if f == name {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(fieldNames[k.Kind], name)
 }
 
 // field returns a field that is selectable.

@@ -10,7 +10,6 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
@@ -22,7 +21,7 @@ import (
 // bootstrapStorageClass creates the built-in StorageClass if it is absent.
 func (c *Client) bootstrapStorageClass(ctx context.Context) error {
 	o, err := api.Encode(api.StorageClass, &storagev1.StorageClass{
-		ObjectMeta:           metav1.ObjectMeta{Name: volume.DefaultClass, Annotations: map[string]string{DefaultStorageClassAnnotation: "true"}},
+		Name: volume.DefaultClass, Annotations: map[string]string{DefaultStorageClassAnnotation: "true"},
 		Provisioner:          volume.Provisioner,
 		VolumeBindingMode:    new(storagev1.VolumeBindingWaitForFirstConsumer),
 		AllowVolumeExpansion: new(true),

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
 	"github.com/writ-dev/writ/cluster/scheduler"
@@ -79,7 +78,7 @@ func TestPlaceWithConstraints(t *testing.T) {
 }
 
 func zonedSnapshot(taint corev1.TaintEffect) scheduler.Snapshot {
-	s := scheduler.Snapshot{Namespaces: []*corev1.Namespace{{ObjectMeta: metav1.ObjectMeta{Name: "shop", Labels: map[string]string{"team": "x"}}}}}
+	s := scheduler.Snapshot{Namespaces: []*corev1.Namespace{{Name: "shop", Labels: map[string]string{"team": "x"}}}}
 	for name, zone := range map[string]string{"a": "east", "b": "east", "c": "west"} {
 		n := node(name, "4", "4Gi", 10)
 		n.Labels["zone"] = zone

@@ -17,7 +17,7 @@ import (
 
 func node(name, cpu, memory string, pods int64) *corev1.Node {
 	return &corev1.Node{
-		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"name": name}},
+		Name: name, Labels: map[string]string{"name": name},
 		Status: corev1.NodeStatus{
 			Allocatable: corev1.ResourceList{
 				corev1.ResourceCPU: resource.MustParse(cpu), corev1.ResourceMemory: resource.MustParse(memory),
@@ -30,7 +30,7 @@ func node(name, cpu, memory string, pods int64) *corev1.Node {
 
 func pod(t testing.TB, name, owner, cpu, memory string) scheduler.Pod {
 	t.Helper()
-	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default", UID: types.UID("uid-" + name)}}
+	p := &corev1.Pod{Name: name, Namespace: "default", UID: types.UID("uid-" + name)}
 	if owner != "" {
 		yes := true
 		p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: owner, UID: types.UID("uid-" + owner), Controller: &yes}}

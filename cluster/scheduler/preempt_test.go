@@ -38,7 +38,7 @@ func show(d scheduler.Decision) string {
 
 func TestPreemption(t *testing.T) {
 	never := corev1.PreemptNever
-	budget := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "default"}, Spec: policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "a"}}}}
+	budget := &policyv1.PodDisruptionBudget{Namespace: "default", Spec: policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "a"}}}}
 	for _, c := range []struct {
 		name           string
 		bound, waiting []scheduler.Pod

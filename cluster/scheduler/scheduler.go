@@ -241,7 +241,7 @@ func (r *reconciler) operations(d Decision) ([]api.Operation, error) {
 
 // bind gives the pod its node, and its claims their volumes.
 func (r *reconciler) bind(d Decision) ([]api.Operation, error) {
-	target, err := api.Encode(api.Pod, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: d.Pod.Namespace, Name: d.Pod.Name}, Spec: corev1.PodSpec{NodeName: d.Node}})
+	target, err := api.Encode(api.Pod, &corev1.Pod{Namespace: d.Pod.Namespace, Name: d.Pod.Name, Spec: corev1.PodSpec{NodeName: d.Node}})
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
@@ -22,11 +21,9 @@ func ensureAPIService(ctx context.Context, c api.Client) error {
 		return err
 	}
 	service, err := api.Encode(api.Service, &corev1.Service{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: api.APIServiceNamespace, Name: api.APIServiceName,
-			Labels: map[string]string{"component": "apiserver", "provider": "kubernetes"},
-		},
-		Spec: corev1.ServiceSpec{ClusterIP: api.APIServiceIP, Ports: []corev1.ServicePort{{Name: "https", Port: api.APIServicePort}}},
+		Namespace: api.APIServiceNamespace, Name: api.APIServiceName,
+		Labels: map[string]string{"component": "apiserver", "provider": "kubernetes"},
+		Spec:   corev1.ServiceSpec{ClusterIP: api.APIServiceIP, Ports: []corev1.ServicePort{{Name: "https", Port: api.APIServicePort}}},
 	})
 	if err != nil {
 		return err

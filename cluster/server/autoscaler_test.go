@@ -23,8 +23,8 @@ func (w *world) usage(ctx context.Context, o api.ListOptions) ([]metricsv1beta1.
 	var out []metricsv1beta1.PodMetrics
 	for _, item := range l.Items {
 		if p, err := api.Decode[corev1.Pod](item); err == nil && ready(p) && p.DeletionTimestamp == nil {
-			m := metricsv1beta1.PodMetrics{Containers: []metricsv1beta1.ContainerMetrics{{Name: "c"}}}
-			m.Name = p.Name
+			m := metricsv1beta1.PodMetrics{Containers: []metricsv1beta1.ContainerMetrics{{Name: "c"}},
+				Name: p.Name}
 			out = append(out, m)
 		}
 	}

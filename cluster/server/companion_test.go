@@ -16,7 +16,7 @@ import (
 func TestCompanion(t *testing.T) {
 	copies := func(env controller.Env) (*controller.Controller, error) {
 		return controller.New(controller.Options{
-			Name: "copies", Env: env, Watches: []controller.Watch{{Kind: api.ConfigMap, ListOptions: api.ListOptions{Namespace: "default"}}},
+			Name: "copies", Env: env, Watches: []controller.Watch{{Kind: api.ConfigMap, Namespace: "default"}},
 			Reconciler: controller.Func(func(ctx context.Context, k object.Key) (controller.Result, error) {
 				if k.Name == "copy" {
 					return controller.Result{}, nil

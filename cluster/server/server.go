@@ -434,8 +434,7 @@ func (s *Server) openAudit() (*audit.Log, error) {
 
 // unwrapOp drops the words that net puts before what is wrong.
 func unwrapOp(err error) error {
-	var op *net.OpError
-	if errors.As(err, &op) {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
 		return op.Err
 	}
 	return err

@@ -58,7 +58,7 @@ func inWorld(t *testing.T, nodes []string, f func(w *world)) {
 			w.node(n)
 		}
 		agents, err := controller.New(controller.Options{
-			Name: "agents", Env: controller.Env{Client: w.client},
+			Name: "agents", Client: w.client,
 			Watches: []controller.Watch{{Kind: api.Pod}}, Reconciler: controller.Func(w.play),
 		})
 		if err != nil {

@@ -131,14 +131,10 @@ func (p *parser) root(version map[string]any, at string) *Schema {
 		p.fail(at+".type", "write type: object", "the root schema must have type object")
 	}
 	withRoot := make(map[string]any, len(tree)+1)
-	for k, v := range tree {
-		withRoot[k] = v
-	}
+	maps.Copy(withRoot, tree)
 	props, _ := tree["properties"].(map[string]any)
 	all := make(map[string]any, len(props)+3)
-	for k, v := range props {
-		all[k] = v
-	}
+	maps.Copy(all, props)
 	for _, k := range []string{"apiVersion", "kind"} {
 		if all[k] == nil {
 			all[k] = map[string]any{"type": String}
@@ -157,12 +153,8 @@ func (p *parser) root(version map[string]any, at string) *Schema {
 // merged is a map with the members of both; those of first count.
 func merged(first, second map[string]any) map[string]any {
 	out := make(map[string]any, len(first)+len(second))
-	for k, v := range second {
-		out[k] = v
-	}
-	for k, v := range first {
-		out[k] = v
-	}
+	maps.Copy(out, second)
+	maps.Copy(out, first)
 	return out
 }
 

@@ -10,7 +10,6 @@ import (
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/internal/indexset"
@@ -116,9 +115,8 @@ func (d *Driver) createReplacements(ctx context.Context, s *snapshot, steps []ap
 
 // copyJob returns a suspended Job with the frozen template of old.
 func copyJob(old *batchv1.Job, name string) *batchv1.Job {
-	job := &batchv1.Job{Spec: *old.Spec.DeepCopy(), ObjectMeta: metav1.ObjectMeta{
-		Name: name, Namespace: old.Namespace, Labels: old.Labels, Annotations: old.Annotations, OwnerReferences: old.OwnerReferences,
-	}}
+	job := &batchv1.Job{Spec: *old.Spec.DeepCopy(),
+		Name: name, Namespace: old.Namespace, Labels: old.Labels, Annotations: old.Annotations, OwnerReferences: old.OwnerReferences}
 	job.Spec.Suspend = new(true)
 
 	job.Spec.Selector = nil

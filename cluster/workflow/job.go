@@ -17,10 +17,9 @@ import (
 // buildJob returns a suspended Job that acts for the CronJob c.
 func buildJob(c *batchv1.CronJob, workflow, name string, params map[string]string) *batchv1.Job {
 	t := c.Spec.JobTemplate.DeepCopy()
-	job := &batchv1.Job{Spec: t.Spec, ObjectMeta: metav1.ObjectMeta{
+	job := &batchv1.Job{Spec: t.Spec,
 		Name: name, Namespace: c.Namespace, Labels: t.Labels, Annotations: t.Annotations,
-		OwnerReferences: []metav1.OwnerReference{{APIVersion: api.CronJob.APIVersion(), Kind: api.CronJob.Kind, Name: c.Name, UID: c.UID, Controller: new(true)}},
-	}}
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: api.CronJob.APIVersion(), Kind: api.CronJob.Kind, Name: c.Name, UID: c.UID, Controller: new(true)}}}
 	metav1.SetMetaDataAnnotation(&job.ObjectMeta, "cronjob.kubernetes.io/instantiate", "manual")
 	metav1.SetMetaDataLabel(&job.ObjectMeta, api.LabelWorkflow, workflow)
 	metav1.SetMetaDataLabel(&job.Spec.Template.ObjectMeta, api.LabelWorkflow, workflow)

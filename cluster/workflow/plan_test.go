@@ -9,7 +9,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -19,7 +18,7 @@ import (
 // step, and each word of jobs the state of its Job, which has the step's name.
 func buildDiamond(phase api.RunPhase, steps, jobs string) input {
 	now := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
-	w := &api.Workflow{ObjectMeta: metav1.ObjectMeta{Name: "w"}, Spec: api.WorkflowSpec{
+	w := &api.Workflow{Name: "w", Spec: api.WorkflowSpec{
 		Params: map[string]string{"P": "default"},
 		Steps:  map[string]api.WorkflowStep{"a": {}, "b": {After: []string{"a"}}, "c": {After: []string{"a"}}, "d": {After: []string{"b", "c"}}},
 	}}
@@ -27,7 +26,7 @@ func buildDiamond(phase api.RunPhase, steps, jobs string) input {
 	run := api.WorkflowRun{Number: 1, Attempt: 1, Phase: phase, Deadline: stampTime(now.Add(time.Hour))}
 	for i, name := range []string{"a", "b", "c", "d"} {
 		run.Steps = append(run.Steps, api.StepStatus{Name: name, After: w.Spec.Steps[name].After, Attempt: 1, Job: name, JobUID: name, Phase: api.RunPhase(strings.Fields(steps)[i])})
-		job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name)}}
+		job := &batchv1.Job{Name: name, UID: types.UID(name)}
 		switch state := strings.Fields(jobs)[i]; state {
 		case "-":
 			continue
@@ -58,7 +57,7 @@ func TestPlan(t *testing.T) {
 	}{
 		"half of the Jobs exist": {"Pending", pending, "suspended suspended - -", nil, "1.1 Pending: " + pending + "; create c d"},
 		"all Jobs exist":         {"Pending", pending, suspended, nil, "1.1 Running: " + pending},
-		"an earlier pod runs": {"Pending", pending, suspended, func(in *input) { in.pods = []*corev1.Pod{{ObjectMeta: metav1.ObjectMeta{Name: "old"}}} },
+		"an earlier pod runs": {"Pending", pending, suspended, func(in *input) { in.pods = []*corev1.Pod{{Name: "old"}} },
 			"1.1 Pending: " + pending + "; waiting for pod old of an earlier run to stop"},
 		"an earlier Job runs": {"Pending", pending, suspended, func(in *input) { in.jobs["old"] = &batchv1.Job{} }, "1.1 Pending: " + pending + "; delete old"},
 		"a Job is refused":    {"Pending", pending, "suspended - - -", func(in *input) { in.refusal = "quota" }, "1.1 Failed: Skipped Skipped Skipped Skipped; quota; delete a"},

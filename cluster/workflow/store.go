@@ -85,9 +85,9 @@ func (s kubeStore) load(ctx context.Context, namespace, name string) (record, er
 	key := api.ConfigMap.Key(namespace, runsPrefix+name)
 	runs, err := controller.Get[corev1.ConfigMap](ctx, s.client, key)
 	if apierrors.IsNotFound(err) {
-		runs = &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: key.Name, OwnerReferences: []metav1.OwnerReference{
+		runs = &corev1.ConfigMap{Namespace: namespace, Name: key.Name, OwnerReferences: []metav1.OwnerReference{
 			{APIVersion: api.ConfigMap.APIVersion(), Kind: api.ConfigMap.Kind, Name: spec.Name, UID: spec.UID},
-		}}}
+		}}
 	} else if err != nil {
 		return record{}, err
 	}
@@ -96,7 +96,7 @@ func (s kubeStore) load(ctx context.Context, namespace, name string) (record, er
 }
 
 func decodeWorkflow(name string, spec, runs *corev1.ConfigMap) (*api.Workflow, error) {
-	w := &api.Workflow{ObjectMeta: metav1.ObjectMeta{Namespace: spec.Namespace, Name: name, UID: runs.UID, ResourceVersion: runs.ResourceVersion, Annotations: runs.Annotations}}
+	w := &api.Workflow{Namespace: spec.Namespace, Name: name, UID: runs.UID, ResourceVersion: runs.ResourceVersion, Annotations: runs.Annotations}
 	w.CreationTimestamp = spec.CreationTimestamp
 	if err := json.Unmarshal([]byte(spec.Data["spec"]), &w.Spec); err != nil {
 		return nil, fmt.Errorf("decode ConfigMap %s: %w", spec.Name, err)

@@ -1,6 +1,7 @@
 package cue
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -156,9 +157,8 @@ func (m *meter) attach(f *ast.File) {
 }
 
 func (m *meter) point(kind lang.PointKind, outer *point, from, to token.Pos) *point {
-	p := &point{outer: outer, file: from.Filename(), Point: lang.Point{
-		Kind: kind, Line: from.Line(), Column: from.Column(), EndLine: to.Line(), EndColumn: to.Column(),
-	}}
+	p := &point{outer: outer, file: from.Filename(),
+		Kind: kind, Line: from.Line(), Column: from.Column(), EndLine: to.Line(), EndColumn: to.Column()}
 	if !to.IsValid() {
 		p.EndLine, p.EndColumn = p.Line, p.Column
 	}
@@ -367,12 +367,7 @@ func inline(e ast.Expr) bool {
 	case *ast.ParenExpr:
 		return inline(x.X)
 	}
-	for _, operand := range operands(e) {
-		if hasLiteral(operand) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(operands(e), hasLiteral)
 }
 
 // hasLiteral reports whether an expression has a struct or list in it.

@@ -3,6 +3,7 @@ package cue
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"cuelang.org/go/cue"
 	"cuelang.org/go/cue/ast"
@@ -261,11 +262,12 @@ func (t *tracer) expression(c conjunct, depth int) {
 	switch {
 	case c.effect == lang.Allows:
 		s := c.step(lang.StepConstraint, depth)
-		text := sourceText(c.expr)
+		var text strings.Builder
+		text.WriteString(sourceText(c.expr))
 		for _, e := range c.more {
-			text += " & " + sourceText(e)
+			text.WriteString(" & " + sourceText(e))
 		}
-		s.ShowText(text)
+		s.ShowText(text.String())
 		t.add(s, cue.Value{})
 	case isLiteral(c.expr) || isWritten(c.expr):
 		t.add(c.step(c.fieldKind(), depth), c.value)

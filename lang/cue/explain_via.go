@@ -22,7 +22,7 @@ func (t *tracer) via(c conjunct, depth int) {
 		return
 	}
 	at := c.of.Path().Selectors()
-	for n := len(at) - 1; n >= 0; n-- {
+	for n := range slices.Backward(at) {
 		around := t.root.LookupPath(cue.MakePath(at[:n]...))
 		if !around.Exists() {
 			return // the value is not in the program's tree

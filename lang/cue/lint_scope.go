@@ -2,6 +2,7 @@ package cue
 
 import (
 	"fmt"
+	"slices"
 
 	"cuelang.org/go/cue/ast"
 	"cuelang.org/go/cue/token"
@@ -83,9 +84,9 @@ func (s *scopes) declare(ident *ast.Ident, what string) {
 	if builtins[ident.Name] {
 		s.p.report(shadowedName, ident.Pos(), fmt.Sprintf("%s %s shadows the builtin of that name", what, ident.Name), hint)
 	}
-	for i := len(s.names) - 1; i >= 0; i-- {
-		if s.names[i].name == ident.Name {
-			s.p.report(shadowedName, ident.Pos(), fmt.Sprintf("%s %s shadows an outer declaration", what, ident.Name), hint, diag.Note{Pos: position(s.names[i].pos), Text: "shadowed declaration"})
+	for _, v := range slices.Backward(s.names) {
+		if v.name == ident.Name {
+			s.p.report(shadowedName, ident.Pos(), fmt.Sprintf("%s %s shadows an outer declaration", what, ident.Name), hint, diag.Note{Pos: position(v.pos), Text: "shadowed declaration"})
 			break
 		}
 	}

@@ -166,7 +166,7 @@ func compareQuestions(ctx context.Context, p lang.Program, random *rand.Rand) st
 func shrinkFailure(ctx context.Context, s packageState, difference string) string {
 	for hasShrunk := true; hasShrunk; {
 		hasShrunk = false
-		for i := len(s.declarations) - 1; i >= 0; i-- {
+		for i := range slices.Backward(s.declarations) {
 			smaller := s
 			smaller.declarations = slices.Delete(slices.Clone(s.declarations), i, i+1)
 

@@ -129,8 +129,7 @@ type part struct {
 
 // inside puts the path of what a value is in before those of what is wrong with it.
 func inside(path string, err error) error {
-	var l diag.List
-	if errors.As(err, &l) {
+	if l, ok := errors.AsType[diag.List](err); ok {
 		for i := range l {
 			l[i].Path = path + l[i].Path
 		}

@@ -143,12 +143,10 @@ func From(err error) List {
 		}
 		return all
 	}
-	var l List
-	if errors.As(err, &l) {
+	if l, ok := errors.AsType[List](err); ok {
 		return l
 	}
-	var d Diagnostic
-	if errors.As(err, &d) {
+	if d, ok := errors.AsType[Diagnostic](err); ok {
 		return List{d}
 	}
 	return List{{Message: err.Error()}}

@@ -83,11 +83,9 @@ func (m *meter) watch(kind lang.PointKind, node ast.Node, loc ast.LocationRange)
 		return
 	}
 	m.points = append(m.points, point{
-		Point: lang.Point{
-			Kind: kind,
-			Line: loc.Begin.Line, Column: max(loc.Begin.Column, 1),
-			EndLine: loc.End.Line, EndColumn: max(loc.End.Column, 1),
-		},
+		Kind: kind,
+		Line: loc.Begin.Line, Column: max(loc.Begin.Column, 1),
+		EndLine: loc.End.Line, EndColumn: max(loc.End.Column, 1),
 		file: loc.FileName, node: node,
 	})
 }

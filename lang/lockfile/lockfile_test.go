@@ -39,7 +39,7 @@ func TestParseRejects(t *testing.T) {
 func TestEncodeSorts(t *testing.T) {
 	f := &File{}
 	for _, name := range []string{"b", "a", "b"} {
-		f.SetChart(Chart{Request: Request{Repository: "oci://example.com", Name: name}, Version: "1.0.0", Digest: digest})
+		f.SetChart(Chart{Repository: "oci://example.com", Name: name, Version: "1.0.0", Digest: digest})
 	}
 	first, _ := f.Encode()
 	slices.Reverse(f.Charts)

@@ -40,7 +40,7 @@ func findInflatedChart(r *lang.Reader, file string, k, item lang.Value) (dir str
 	if _, err := r.ReadFile(path.Join(dir, "Chart.yaml")); err == nil || repository == "" {
 		return dir, use
 	}
-	return "", lockfile.Use{Request: lockfile.Request{Repository: strings.TrimRight(repository, "/"), Name: name, Constraint: version}, Pos: item.Pos}
+	return "", lockfile.Use{Repository: strings.TrimRight(repository, "/"), Name: name, Constraint: version, Pos: item.Pos}
 }
 
 // inflateCharts does what kustomize build --enable-helm would, but offline: it replaces

@@ -291,8 +291,7 @@ func (w *process) kill() ending {
 	_ = w.in.Close()
 	command.RemoveDirs(w.cmd.Process.Pid)
 	e := ending{talk: w.talk.String()}
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		e.status, e.code = exit.Error(), exit.ExitCode()
 	}
 	return e

@@ -20,12 +20,12 @@ func TestCases(t *testing.T) { langtest.Run(t, yaml.Evaluator{}, "testdata/*.txt
 
 // TestLikeKubectl compares every plain scalar with the library of kubectl.
 func TestLikeKubectl(t *testing.T) {
-	scalars := strings.Fields(`yes y Y N no On off TRUE tRUE ~ null NULL nULL 0755 0o755 0O7 0x1F -0x1f 0X1f
+	scalars := strings.FieldsSeq(`yes y Y N no On off TRUE tRUE ~ null NULL nULL 0755 0o755 0O7 0x1F -0x1f 0X1f
 		0b11 0B1 -0b11 +0b1 0b 1_000 1__0 1_ _1 0_755 0x1_F +5 -5 +0755 -0755 08 09 0o8 1e3 1e+3 1E-3 12e03
 		+12e3 .5 5. +.5 -.5e1 .5_0 ._5 0.10 1.5_0 -0 0x 1e400 12345678901234567890 0xFFFFFFFFFFFFFFFF
 		0xFFFFFFFFFFFFFFFFF 2001-01-01 2001-01-01T00:00:00Z 1:20 190:20:30 = + --1 1.2.3 v1 a/b 1Gi 500m
 		.inf. 0777777777777777777777777 infinity nan inf e1 .e1 1.e1 +. 0. 00 -00 0_ 0b2 0x_1 +0x1`)
-	for _, s := range scalars {
+	for s := range scalars {
 		want, err := k8syaml.YAMLToJSON([]byte("a: " + s))
 		if err != nil {
 			t.Fatalf("%s: %v", s, err)

@@ -108,7 +108,7 @@ func indexFor(t testing.TB, archs ...string) v1.ImageIndex {
 	var index v1.ImageIndex = empty.Index
 	for _, arch := range archs {
 		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: imageFor(t, arch, arch),
-			Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: "linux", Architecture: arch}}})
+			Platform: &v1.Platform{OS: "linux", Architecture: arch}})
 	}
 	return index
 }

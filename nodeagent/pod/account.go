@@ -117,7 +117,7 @@ func newAPIAccessVolume() *corev1.Volume {
 	spec := &corev1.Volume{Name: "kube-api.access"} // no declared volume has a dot in its name
 	spec.Projected = &corev1.ProjectedVolumeSource{Sources: []corev1.VolumeProjection{
 		{ServiceAccountToken: &corev1.ServiceAccountTokenProjection{Path: corev1.ServiceAccountTokenKey}},
-		{ConfigMap: &corev1.ConfigMapProjection{LocalObjectReference: corev1.LocalObjectReference{Name: rootCAConfigMap}}},
+		{ConfigMap: &corev1.ConfigMapProjection{Name: rootCAConfigMap}},
 		{DownwardAPI: &corev1.DownwardAPIProjection{Items: []corev1.DownwardAPIVolumeFile{
 			{Path: corev1.ServiceAccountNamespaceKey, FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.namespace"}},
 		}}},

@@ -253,7 +253,7 @@ func (w *Worker) probeTarget(c *container, id string) probe.Target {
 	return probe.Target{
 		IP: w.pod.Status.PodIP, Ports: c.spec.Ports, Dial: w.o.Dial, Pauses: w.pauses.count.Load,
 		Exec: func(ctx context.Context, argv []string, out io.Writer) (int, error) {
-			code, err := w.o.Runtime.Exec(ctx, id, runtime.ExecConfig{Argv: argv, Streams: runtime.Streams{Stdout: out, Stderr: out}})
+			code, err := w.o.Runtime.Exec(ctx, id, runtime.ExecConfig{Argv: argv, Stdout: out, Stderr: out})
 			if errors.Is(err, runtime.ErrUnavailable) {
 				err = probe.ErrSkipped
 			}

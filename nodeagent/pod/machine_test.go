@@ -16,7 +16,7 @@ import (
 var begin = time.Date(2026, 12, 1, 7, 0, 0, 0, time.UTC)
 
 func testPod(policy corev1.RestartPolicy, containers ...string) *corev1.Pod {
-	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web", UID: "uid"}}
+	p := &corev1.Pod{Namespace: "default", Name: "web", UID: "uid"}
 	p.Spec.RestartPolicy = policy
 	for _, name := range containers {
 		c := corev1.Container{Name: name, Image: "image-" + name}

@@ -20,11 +20,12 @@ func formatHosts(p *corev1.Pod, domain string) string {
 	if p.Spec.Subdomain != "" {
 		names = names + "." + p.Spec.Subdomain + "." + domain + "\t" + names
 	}
-	text := fmt.Sprintf("127.0.0.1\tlocalhost\n::1\tlocalhost\n%s\t%s\n", p.Status.PodIP, names)
+	var text strings.Builder
+	text.WriteString(fmt.Sprintf("127.0.0.1\tlocalhost\n::1\tlocalhost\n%s\t%s\n", p.Status.PodIP, names))
 	for _, alias := range p.Spec.HostAliases {
-		text += alias.IP + "\t" + strings.Join(alias.Hostnames, "\t") + "\n"
+		text.WriteString(alias.IP + "\t" + strings.Join(alias.Hostnames, "\t") + "\n")
 	}
-	return text
+	return text.String()
 }
 
 // formatResolvConf applies dnsPolicy and dnsConfig to the cluster's resolv.conf.

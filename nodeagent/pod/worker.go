@@ -294,11 +294,9 @@ func (w *Worker) endTasks(cancel func()) {
 
 // task runs f beside the worker. Run waits for it.
 func (w *Worker) task(f func()) {
-	w.tasks.Add(1)
-	go func() {
-		defer w.tasks.Done()
+	w.tasks.Go(func() {
 		f()
-	}()
+	})
 }
 
 // perform begins an action; its end comes as a message. setup ends as soon as

@@ -66,9 +66,8 @@ func findUnknownNames(set *policy.Set, documents, definitions []render.Document,
 }
 
 func newPolicyFinding(v policy.Violation) Finding {
-	return Finding{Severity: Severity(v.Severity), Diagnostic: diag.Diagnostic{
-		Code: PolicyPrefix + strings.TrimPrefix(v.Policy, "#"), Pos: v.Pos, Path: v.Path, Message: v.Message, Hint: v.Hint,
-	}}
+	return Finding{Severity: Severity(v.Severity),
+		Code: PolicyPrefix + strings.TrimPrefix(v.Policy, "#"), Pos: v.Pos, Path: v.Path, Message: v.Message, Hint: v.Hint}
 }
 
 // AuditPolicies adds the warnings about policies that only a whole project can justify,

@@ -19,12 +19,11 @@ import (
 func report() *check.Report {
 	r := &check.Report{
 		Findings: []check.Finding{
-			{Severity: check.Error, Environments: []string{"dev", "prod"}, Diagnostic: diag.Diagnostic{
+			{Severity: check.Error, Environments: []string{"dev", "prod"},
 				Code: "UnknownField", Pos: diag.Position{File: "a dir/a.yaml", Line: 2, Column: 9}, Object: "Service default/s", Path: ".spec.x",
-				Message: "100% wrong:\nreally", Hint: "remove it", Notes: []diag.Note{{Pos: diag.Position{File: "p.cue", Line: 1}, Text: "the policy"}, {Text: "no place"}},
-			}},
-			{Severity: check.Warning, Diagnostic: diag.Diagnostic{Code: "policy:a,b", Pos: diag.Position{File: "b.yaml"}, Object: "Thing t", Message: "hm"}},
-			{Severity: check.Error, Diagnostic: diag.Diagnostic{Message: "about nothing & <nobody>\x01"}},
+				Message: "100% wrong:\nreally", Hint: "remove it", Notes: []diag.Note{{Pos: diag.Position{File: "p.cue", Line: 1}, Text: "the policy"}, {Text: "no place"}}},
+			{Severity: check.Warning, Code: "policy:a,b", Pos: diag.Position{File: "b.yaml"}, Object: "Thing t", Message: "hm"},
+			{Severity: check.Error, Message: "about nothing & <nobody>\x01"},
 		},
 		Documents: []check.Document{
 			{Object: "Service default/s", Pos: diag.Position{File: "a dir/a.yaml", Line: 1}, Environment: "dev", Checked: true},

@@ -143,7 +143,7 @@ func (r *Report) failing() []Finding {
 	var all []Finding
 	for _, d := range r.Documents {
 		if r.Strict && d.isNewlyUnchecked() {
-			all = append(all, Finding{Severity: Error, Diagnostic: diag.Diagnostic{Code: "unchecked", Pos: d.Pos, Object: d.Object, Message: uncheckedText}})
+			all = append(all, Finding{Severity: Error, Code: "unchecked", Pos: d.Pos, Object: d.Object, Message: uncheckedText})
 		}
 	}
 	return all

@@ -27,7 +27,8 @@ func Files(pages []lang.Page, out string) map[string][]byte {
 		return map[string][]byte{path.Base(filepath.ToSlash(out)): append([]byte(Marker), Markdown(pages)...)}
 	}
 	files := map[string][]byte{}
-	list := Marker + "# Contents\n\n"
+	var list strings.Builder
+	list.WriteString(Marker + "# Contents\n\n")
 	for _, p := range pages {
 		name := fileName(p)
 		for files[name] != nil || name == index {
@@ -38,13 +39,13 @@ func Files(pages []lang.Page, out string) map[string][]byte {
 		if p.Import != "" {
 			title = p.Import
 		}
-		list += fmt.Sprintf("- [%s](%s)", escape(title), strings.ReplaceAll(name, " ", "%20"))
+		list.WriteString(fmt.Sprintf("- [%s](%s)", escape(title), strings.ReplaceAll(name, " ", "%20")))
 		if s := firstSentence(p.Text); s != "" {
-			list += ": " + escape(s)
+			list.WriteString(": " + escape(s))
 		}
-		list += "\n"
+		list.WriteString("\n")
 	}
-	files[index] = []byte(list)
+	files[index] = []byte(list.String())
 	return files
 }
 

@@ -177,7 +177,7 @@ func (im *importer) addNote(format string, args ...any) {
 }
 
 func (im *importer) newConfig(name string) project.Config {
-	return project.Config{Path: name, Runtime: im.Runtime, Settings: project.Settings{Limits: im.Limits}, Mode: project.SkipMerge}
+	return project.Config{Path: name, Runtime: im.Runtime, Limits: im.Limits, Mode: project.SkipMerge}
 }
 
 // readPath returns documents as they are written, whatever project they are in.

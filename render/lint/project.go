@@ -177,11 +177,12 @@ type survey struct {
 
 // key tells apart what may have outlines of their own.
 func key(t render.Target) string {
-	k := t.Entry + "\x00" + strings.Join(slices.Concat(t.Settings.Helm.Values, t.Settings.ListPatchFiles()), "\x00")
+	var k strings.Builder
+	k.WriteString(t.Entry + "\x00" + strings.Join(slices.Concat(t.Settings.Helm.Values, t.Settings.ListPatchFiles()), "\x00"))
 	for _, name := range t.Settings.Code { // expressions may import files
-		k += "\x00" + name + "=" + t.Inputs[name] + t.Offers[name]
+		k.WriteString("\x00" + name + "=" + t.Inputs[name] + t.Offers[name])
 	}
-	return k
+	return k.String()
 }
 
 func (v *survey) outline(ctx context.Context) error {

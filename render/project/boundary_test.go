@@ -101,8 +101,8 @@ func TestLoadStaysInRepository(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			top := writeTree(t, tt.files)
-			c := project.Config{Path: filepath.Join(top, "repo", tt.path)}
-			c.Environments = strings.Fields(tt.environment)
+			c := project.Config{Path: filepath.Join(top, "repo", tt.path),
+				Environments: strings.Fields(tt.environment)}
 			if tt.boundary {
 				c.Boundary = filepath.Join(top, "repo")
 			}
@@ -131,7 +131,7 @@ func TestMaxLimits(t *testing.T) {
 	} {
 		top := writeTree(t, map[string]string{"writ.yaml": text, "app/a.yaml": ""})
 		for _, dir := range []string{top, filepath.Join(top, "app")} {
-			p, err := project.Open(project.Config{Path: dir, Runtime: project.Runtime{MaxLimits: most}})
+			p, err := project.Open(project.Config{Path: dir, MaxLimits: most})
 			if err != nil {
 				t.Fatal(err)
 			}

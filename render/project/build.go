@@ -150,7 +150,7 @@ func listFiles(reads []lang.Read) (names []string) {
 func (l *loader) recordBuilds(r *Result, targets []render.Target, bundles []*render.Bundle) {
 	for i, t := range targets {
 		r.builds = append(r.builds, Build{
-			Rendering:       why.Rendering{Target: t, Bundle: bundles[i]},
+			Target: t, Bundle: bundles[i],
 			Failed:          bundles[i] == nil || l.failures[Part{t.Environment, t.Unit}] != nil,
 			IsDeclared:      l.discovery == nil || l.discovery.declared[t.Unit],
 			Lineage:         []string{t.Unit},

@@ -25,14 +25,14 @@ func TestDiscoveryEvaluatesAProgramOnce(t *testing.T) {
 	}
 
 	var evaluations atomic.Int32
-	c := project.Config{Path: dir + "/..."}
-	c.Discover = true
-	c.Render = func(ctx context.Context, o render.Options) (*render.Bundle, error) {
-		if o.Entry == "app" {
-			evaluations.Add(1)
-		}
-		return frontend.Render(ctx, o)
-	}
+	c := project.Config{Path: dir + "/...",
+		Discover: true,
+		Render: func(ctx context.Context, o render.Options) (*render.Bundle, error) {
+			if o.Entry == "app" {
+				evaluations.Add(1)
+			}
+			return frontend.Render(ctx, o)
+		}}
 
 	result, err := project.Load(t.Context(), c)
 	if err != nil || len(result.Programs) != 2 {

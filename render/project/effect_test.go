@@ -87,8 +87,8 @@ func writeProject(t *testing.T, files map[string]string) string {
 
 // renderProject returns the documents of all environments, or "" if the project fails.
 func renderProject(t *testing.T, files map[string]string) string {
-	config := project.Config{Path: writeProject(t, files), Mode: project.SkipChecks}
-	config.DefaultToAll = true
+	config := project.Config{Path: writeProject(t, files), Mode: project.SkipChecks,
+		DefaultToAll: true}
 	result, err := project.Load(t.Context(), config)
 	if err != nil {
 		return ""
@@ -106,8 +106,8 @@ func renderProject(t *testing.T, files map[string]string) string {
 // listIneffective returns the files, and the lines of writ.yaml, that writ check reports.
 func listIneffective(t *testing.T, files map[string]string, path string) (places []string) {
 	t.Chdir(writeProject(t, files))
-	config := project.Config{Path: path}
-	config.DefaultToAll = true
+	config := project.Config{Path: path,
+		DefaultToAll: true}
 	targetOf := func(render.Environment) (check.Target, error) { return check.Kubernetes, nil }
 	report, err := project.ReportPaths(t.Context(), config, project.ReportOptions{TargetOf: targetOf})
 	if err != nil {

@@ -36,8 +36,8 @@ func TestToolsFluxAgrees(t *testing.T) {
 	}
 	r, err := project.Load(t.Context(), project.Config{
 		Path: filepath.Join(repository, "..."), Mode: project.SkipChecks,
-		Selection: project.Selection{Discover: true, Follow: &project.Follow{}},
-		OnError:   func(_ string, errs diag.List) { t.Log(errs) },
+		Discover: true, Follow: &project.Follow{},
+		OnError: func(_ string, errs diag.List) { t.Log(errs) },
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -19,8 +19,8 @@ func TestGatewayFollowsTheValidatedTarget(t *testing.T) {
 	}
 
 	for target, want := range map[check.Target]string{"": "Ingress", check.Writ: "Ingress", check.Kubernetes: "HTTPRoute"} {
-		c := project.Config{Path: dir, Check: check.Options{Target: target}}
-		c.Environments = []string{"prod"}
+		c := project.Config{Path: dir, Check: check.Options{Target: target},
+			Environments: []string{"prod"}}
 		r, err := project.Load(t.Context(), c)
 		if err != nil {
 			t.Fatal(err)

@@ -14,8 +14,8 @@ import (
 )
 
 func ExampleLoad() {
-	config := project.Config{Path: "testdata/shop"}
-	config.Environments = []string{"prod"}
+	config := project.Config{Path: "testdata/shop",
+		Environments: []string{"prod"}}
 	result, err := project.Load(context.Background(), config)
 	if err != nil {
 		diag.Print(os.Stdout, err)
@@ -40,7 +40,7 @@ func TestLoad(t *testing.T) {
 		{"invalid label", "a b", project.Config{Mode: project.SkipPolicies}, "labels"},
 		{"skip checks", "a b", project.Config{Mode: project.SkipChecks}, ""},
 		{"missing policy", "web", project.Config{Policies: []string{"none.yaml"}}, "no such policy file"},
-		{"missing search path", "web", project.Config{Settings: project.Settings{Search: []string{"none"}}}, "no such directory"},
+		{"missing search path", "web", project.Config{Search: []string{"none"}}, "no such directory"},
 		{"prove in process", "web", project.Config{Prove: true}, "requires Workers"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -56,8 +56,8 @@ func TestLoad(t *testing.T) {
 
 func TestOnErrorKeepsOtherEnvironments(t *testing.T) {
 	var failed []string
-	c := project.Config{Path: "testdata/shop", OnError: func(name string, _ diag.List) { failed = append(failed, name) }}
-	c.DefaultToAll = true
+	c := project.Config{Path: "testdata/shop", OnError: func(name string, _ diag.List) { failed = append(failed, name) },
+		DefaultToAll: true}
 	r, err := project.Load(t.Context(), c)
 	if err != nil || len(r.Environments) != 2 || !slices.Equal(failed, []string{"dev"}) {
 		t.Errorf("got %+v, %v; failed environments: %v", r, err, failed)
@@ -66,8 +66,8 @@ func TestOnErrorKeepsOtherEnvironments(t *testing.T) {
 
 func TestEncodeCachesPerEnvironment(t *testing.T) {
 	dir, calls := t.TempDir(), 0
-	c := project.Config{Path: "testdata/shop"}
-	c.OpenCache = func() (*cache.Cache, error) { return cache.Open(dir, "test") }
+	c := project.Config{Path: "testdata/shop",
+		OpenCache: func() (*cache.Cache, error) { return cache.Open(dir, "test") }}
 	for _, name := range []string{"dev", "prod", "dev"} {
 		c.Environments = []string{name}
 		p, err := project.Open(c)

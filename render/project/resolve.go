@@ -119,7 +119,7 @@ func openEnclosing(c Config, purpose Purpose) (*resolution, error) {
 	}
 
 	r := &resolution{config: c, purpose: purpose, name: relativePath(home, file), program: program}
-	r.project, err = Open(Config{Path: home, Settings: c.Settings, Selection: Selection{Discover: c.Discover}})
+	r.project, err = Open(Config{Path: home, Settings: c.Settings, Discover: c.Discover})
 	if err != nil && purpose == ToInspect {
 		return nil, nil // loading reports the error if it needs the file
 	}

@@ -244,7 +244,7 @@ func (r *subjectResolver) listSources(name string) (all []programSources) {
 	}
 	defer func() { r.sources[name] = all }()
 	unloadable := []programSources{{entry: name, broken: true}}
-	p, err := Open(Config{Path: name, Boundary: r.config.Boundary, Settings: r.config.Settings, Selection: Selection{Discover: true}})
+	p, err := Open(Config{Path: name, Boundary: r.config.Boundary, Settings: r.config.Settings, Discover: true})
 	if err != nil {
 		return unloadable
 	}

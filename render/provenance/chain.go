@@ -76,7 +76,7 @@ func questionsOf(rendering why.Rendering) ([]why.Question, error) {
 		}
 		for path, part := range v.All() {
 			if plain(part) {
-				all = append(all, why.Question{Found: why.Found{Rendering: rendering, Document: d}, Path: path})
+				all = append(all, why.Question{Rendering: rendering, Document: d, Path: path})
 			}
 		}
 	}

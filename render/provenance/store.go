@@ -212,9 +212,8 @@ func (r *Record) read(a *why.Answer, chain []int) {
 			a.Gap = s.Text
 			continue
 		}
-		one := why.Step{Source: s.Source, Step: lang.Step{
-			Depth: chain[i+1], Kind: s.Kind, Effect: s.Effect, Name: s.Name, Text: s.Text, Note: s.Note,
-		}}
+		one := why.Step{Source: s.Source,
+			Depth: chain[i+1], Kind: s.Kind, Effect: s.Effect, Name: s.Name, Text: s.Text, Note: s.Note}
 		if len(s.Pos) == 3 {
 			one.Pos = diag.Position{File: r.Files[s.Pos[0]], Line: s.Pos[1], Column: s.Pos[2]}
 		}

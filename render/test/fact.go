@@ -3,6 +3,7 @@ package test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/writ-dev/writ/lang"
@@ -114,10 +115,8 @@ func (c *testCase) matches(found diag.List) diag.List {
 	p := c.problem("TEST006", c.spec.fields["fail"].Value.Pos, "", "fails, but no message matches %q", c.spec.fail)
 	for i, d := range found {
 		message := strings.TrimPrefix(strings.TrimPrefix(d.Error(), d.Pos.String()), ": ")
-		for _, text := range []string{d.Message, message, d.Error()} {
-			if c.spec.fail.MatchString(text) {
-				return nil
-			}
+		if slices.ContainsFunc([]string{d.Message, message, d.Error()}, c.spec.fail.MatchString) {
+			return nil
 		}
 		notes := append([]diag.Note{{Pos: d.Pos, Text: message}}, d.Notes...)
 		for _, n := range notes {

@@ -42,9 +42,8 @@ func (r *Report) Findings() *check.Report {
 		}
 	}
 	for _, file := range r.Obsolete {
-		out.Findings = append(out.Findings, check.Finding{Severity: check.Warning, Diagnostic: diag.Diagnostic{
-			Code: codeObsolete, Pos: diag.Position{File: file}, Message: "no test uses this snapshot", Hint: "remove it with 'writ test --update'",
-		}})
+		out.Findings = append(out.Findings, check.Finding{Severity: check.Warning,
+			Code: codeObsolete, Pos: diag.Position{File: file}, Message: "no test uses this snapshot", Hint: "remove it with 'writ test --update'"})
 	}
 	out.Fail(failed)
 	return out

@@ -38,8 +38,8 @@ func (r *runner) projectOf(dir string) (*testProject, error) {
 		if !ok && locate.Within(r.top, home) {
 			root = r.top
 		}
-		c := project.Config{Path: home, Mode: project.SkipPolicies, Check: r.Check, RawErrors: true}
-		c.IgnorePins = true // a new pin must not fail a snapshot
+		c := project.Config{Path: home, Mode: project.SkipPolicies, Check: r.Check, RawErrors: true,
+			IgnorePins: true} // a new pin must not fail a snapshot
 		if !ok {
 			c.Boundary = root
 		}

@@ -17,7 +17,7 @@ import (
 
 func program(name string, inputs map[string]string, reads ...lang.Read) units.Program {
 	return units.Program{
-		Target: render.Target{Unit: name, Entry: name, Offers: inputs},
+		Unit: name, Entry: name, Offers: inputs,
 		Bundle: &render.Bundle{Reads: reads, Inputs: inputs},
 	}
 }

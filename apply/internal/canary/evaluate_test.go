@@ -16,7 +16,7 @@ import (
 var start = time.Unix(1000, 0)
 
 func newPod(name string, edits ...func(*corev1.PodStatus)) *corev1.Pod {
-	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.PodStatus{
+	p := &corev1.Pod{Name: name, Status: corev1.PodStatus{
 		Conditions:        []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue, LastTransitionTime: metav1.NewTime(start)}},
 		ContainerStatuses: []corev1.ContainerStatus{{Name: "main"}},
 	}}
@@ -28,7 +28,7 @@ func newPod(name string, edits ...func(*corev1.PodStatus)) *corev1.Pod {
 
 // observe returns healthy pods of a Deployment with four replicas.
 func observe(edit func(*Observation), pods ...*corev1.Pod) Observation {
-	o := Observation{Replicas: 4, Set: &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Name: "new"}}, Pods: pods, Values: map[string][]float64{"share": {0.5}}}
+	o := Observation{Replicas: 4, Set: &appsv1.ReplicaSet{Name: "new"}, Pods: pods, Values: map[string][]float64{"share": {0.5}}}
 	if edit != nil {
 		edit(&o)
 	}

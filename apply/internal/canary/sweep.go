@@ -37,7 +37,7 @@ func NewSweeper(env controller.Env) (*controller.Controller, error) {
 	s := &sweeper{Env: env.WithDefaults(), seen: map[object.Key]sighting{}}
 	return controller.New(controller.Options{
 		Name: sweeperName, Env: s.Env, Reconciler: controller.Func(s.reconcile),
-		Watches: []controller.Watch{{Kind: api.Deployment, ListOptions: api.ListOptions{LabelSelector: api.LabelCanaryHeartbeat}}},
+		Watches: []controller.Watch{{Kind: api.Deployment, LabelSelector: api.LabelCanaryHeartbeat}},
 	})
 }
 

@@ -37,11 +37,10 @@ func TestSweeperLeavesRestoredCanary(t *testing.T) {
 		"continued by an apply": {heartbeat: "2", want: errSwept},
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{
+			d := &appsv1.Deployment{
 				Namespace: "default", Name: "web",
 				Labels:      map[string]string{api.LabelCanaryHeartbeat: "1"},
-				Annotations: map[string]string{api.AnnotationCanaryState: `{"stable":"web-old"}`},
-			}}
+				Annotations: map[string]string{api.AnnotationCanaryState: `{"stable":"web-old"}`}}
 			d.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}
 			d.Annotations[api.AnnotationHeld] = api.FormatCanaryHold(&d.ObjectMeta)
 			d.Labels[api.LabelCanaryHeartbeat] = test.heartbeat

@@ -24,10 +24,9 @@ func (f *finder) checkOutgoingOfHook(namespace string, c api.ObservedConnection)
 		return
 	}
 
-	during := &finder{Change: Change{
+	during := &finder{
 		Before: f.Hooks.Before, After: f.Hooks.After, SeesWorkloads: f.SeesWorkloads,
-		IsOwn: func(k object.Key) bool { return k == hook },
-	}}
+		IsOwn: func(k object.Key) bool { return k == hook }}
 	c.Workload.Name = hook.Name
 	during.checkOutgoing(namespace, c)
 

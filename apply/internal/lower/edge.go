@@ -11,7 +11,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/writ-dev/writ/cluster/access"
@@ -171,7 +170,7 @@ func (c *compiler) loadOffer(user object.Key, service object.Object) {
 	if text := annotations[annotationOffer]; text == noOffer {
 		c.warn("%s is in another release, which admits other releases only through an Offer, and it has none; unless its kubernetes.callers names the consumer, the connection fails", service.Key())
 	} else if text != "" {
-		offer := &api.Offer{ObjectMeta: metav1.ObjectMeta{Namespace: service.Namespace(), Name: service.Name(), Annotations: annotations}}
+		offer := &api.Offer{Namespace: service.Namespace(), Name: service.Name(), Annotations: annotations}
 		err := json.Unmarshal([]byte(text), &offer.Spec)
 		if err == nil {
 			c.foreign[api.OfferKind.Key(offer.Namespace, offer.Name)], err = api.Encode(api.OfferKind, offer)
@@ -222,7 +221,7 @@ var cloudIdentities = map[string]render.ForeignService{
 }
 
 func buildService(k object.Key, described render.ForeignService) *corev1.Service {
-	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: k.Namespace, Name: k.Name}, Spec: corev1.ServiceSpec{Selector: described.Selector}}
+	service := &corev1.Service{Namespace: k.Namespace, Name: k.Name, Spec: corev1.ServiceSpec{Selector: described.Selector}}
 	for _, p := range described.Ports {
 		port := intstr.Parse(p.Port)
 		service.Spec.Ports = append(service.Spec.Ports, corev1.ServicePort{Name: port.StrVal, Port: port.IntVal, TargetPort: intstr.Parse(p.Target), Protocol: corev1.Protocol(p.Protocol)})

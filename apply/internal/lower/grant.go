@@ -9,7 +9,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/writ-dev/writ/cluster/access"
@@ -139,7 +138,7 @@ func rebuildService(to *access.Destination, policy object.Object, known *corev1.
 	if len(pods) == 0 {
 		return
 	}
-	to.Service = &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: to.Key.Name}, Spec: corev1.ServiceSpec{Selector: pods}}
+	to.Service = &corev1.Service{Namespace: namespace, Name: to.Key.Name, Spec: corev1.ServiceSpec{Selector: pods}}
 	for _, t := range targets {
 		if t.Protocol == nil {
 			continue

@@ -7,8 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
@@ -35,7 +33,7 @@ func FindCloudIdentity(address netip.Addr, port int32) (service object.Key, serv
 func FindPublishedOffer(service object.Object) (_ *api.Offer, isEnforced bool) {
 	annotations := service.Meta().Annotations
 	text := annotations[annotationOffer]
-	offer := &api.Offer{ObjectMeta: metav1.ObjectMeta{Namespace: service.Namespace(), Name: service.Name(), Annotations: annotations}}
+	offer := &api.Offer{Namespace: service.Namespace(), Name: service.Name(), Annotations: annotations}
 	if text == noOffer || json.Unmarshal([]byte(text), &offer.Spec) != nil {
 		return nil, text != ""
 	}

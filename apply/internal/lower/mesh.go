@@ -67,7 +67,7 @@ func (c *compiler) findMeshes(namespace string) (names []string) {
 
 	isKnown := true
 	for _, w := range c.workloads[namespace] {
-		template := &corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: w.labels, Annotations: w.annotations}, Spec: *w.spec}
+		template := &corev1.PodTemplateSpec{Labels: w.labels, Annotations: w.annotations, Spec: *w.spec}
 		mesh := c.Facts.FindMesh(settings, template)
 		names = append(names, mesh.Value)
 		isKnown = isKnown && mesh.IsKnown()

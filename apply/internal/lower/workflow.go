@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -59,10 +58,8 @@ func encodeWorkflow(w *api.Workflow) (object.Object, error) {
 		return object.Object{}, err
 	}
 	return api.Encode(api.ConfigMap, &corev1.ConfigMap{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: w.Namespace, Name: api.WorkflowConfigMapPrefix + w.Name,
-			Labels: labels.Merge(w.Labels, labels.Set{api.LabelWorkflow: w.Name}), Annotations: w.Annotations,
-		},
+		Namespace: w.Namespace, Name: api.WorkflowConfigMapPrefix + w.Name,
+		Labels: labels.Merge(w.Labels, labels.Set{api.LabelWorkflow: w.Name}), Annotations: w.Annotations,
 		Data: map[string]string{"spec": string(spec)},
 	})
 }

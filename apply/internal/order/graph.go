@@ -63,7 +63,7 @@ func buildGraph(in Input) *graph {
 		g.byKey[c.Key] = n
 	}
 	for _, doc := range in.Hooks {
-		n := &node{Change: Change{Key: doc.Key(), Desired: doc, IsWritten: true}}
+		n := &node{Key: doc.Key(), Desired: doc, IsWritten: true}
 		g.hooks = append(g.hooks, n)
 		g.byKey[n.Key] = n
 	}

@@ -174,7 +174,7 @@ func (p *preparer) addClasses() {
 func (p *preparer) addInstance(dependency object.Object) {
 	d := decode[api.Dependency](api.DependencyKind, dependency)
 	for _, o := range d.Status.Provisioned {
-		if k := o.Key(d.Namespace); replacesPods(&node{Change: Change{Key: k}}) {
+		if k := o.Key(d.Namespace); replacesPods(&node{Key: k}) {
 			p.await(k)
 		}
 	}

@@ -12,7 +12,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/cluster/api"
@@ -61,10 +60,10 @@ func SplitDocuments(r *api.Release, inlineLimit int) (stored []byte, chunks []ob
 	index := chunkIndex{Digest: ShortDigest(r.Spec.Documents)}
 	for part := range slices.Chunk(r.Spec.Documents, chunkSize) {
 		chunk, err := api.Encode(api.ConfigMap, &corev1.ConfigMap{
-			ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: index.formatName(r.Name, index.Chunks), Labels: map[string]string{
+			Namespace: r.Namespace, Name: index.formatName(r.Name, index.Chunks), Labels: map[string]string{
 				"app.kubernetes.io/managed-by": api.ManagerApply, labelComponent: chunkComponent,
 				labelChunkRelease: ShortDigest([]byte(r.Name)), labelChunkDigest: index.Digest,
-			}},
+			},
 			Data: map[string]string{"release": r.Name}, BinaryData: map[string][]byte{"documents": part},
 		})
 		if err != nil {

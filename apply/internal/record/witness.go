@@ -70,8 +70,8 @@ func AddWitness(ctx context.Context, c api.Client, namespace, release string, do
 	digest := digestRevision(docs)
 	digests := slices.Insert(slices.DeleteFunc(w.listDigests(), func(d string) bool { return d == digest }), 0, digest)
 	m := &corev1.ConfigMap{
-		ObjectMeta: metav1.ObjectMeta{Namespace: w.key.Namespace, Name: w.key.Name},
-		Data:       map[string]string{"release": namespace + "/" + release, "revisions": strings.Join(digests[:min(len(digests), witnessDigests)], "\n")},
+		Namespace: w.key.Namespace, Name: w.key.Name,
+		Data: map[string]string{"release": namespace + "/" + release, "revisions": strings.Join(digests[:min(len(digests), witnessDigests)], "\n")},
 	}
 	write := c.Create
 	if !w.live.IsZero() {

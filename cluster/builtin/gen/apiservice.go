@@ -10,9 +10,9 @@ import (
 // APIService is declared here because nothing else needs its module, k8s.io/kube-aggregator.
 type APIService struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitempty"`
-	Spec              APIServiceSpec   `json:"spec,omitempty"`
-	Status            APIServiceStatus `json:"status,omitempty"`
+	metav1.ObjectMeta `json:"metadata,omitzero"`
+	Spec              APIServiceSpec   `json:"spec,omitzero"`
+	Status            APIServiceStatus `json:"status,omitzero"`
 }
 
 // APIServiceSpec is APIServiceSpec.

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -143,8 +144,8 @@ func (g *generator) define(t reflect.Type) error {
 }
 
 func (g *generator) fields(t reflect.Type, src *source, properties map[string]any, required *[]string) error {
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for f := range t.Fields() {
+		f := f
 		if !f.IsExported() {
 			continue
 		}
@@ -295,8 +296,6 @@ func constrain(s schema, m marker) error {
 
 func clone(s schema) schema {
 	out := schema{}
-	for k, v := range s {
-		out[k] = v
-	}
+	maps.Copy(out, s)
 	return out
 }

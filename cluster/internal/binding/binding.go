@@ -12,7 +12,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -196,7 +195,7 @@ func (x *Index) provision(c *corev1.PersistentVolumeClaim, node string) (*corev1
 	}
 	id := "pvc-" + string(c.UID)
 	v := &corev1.PersistentVolume{
-		ObjectMeta: metav1.ObjectMeta{Name: id, Annotations: map[string]string{volume.ProvisionedByAnnotation: volume.Provisioner}},
+		Name: id, Annotations: map[string]string{volume.ProvisionedByAnnotation: volume.Provisioner},
 		Spec: corev1.PersistentVolumeSpec{
 			AccessModes:            c.Spec.AccessModes,
 			Capacity:               corev1.ResourceList{corev1.ResourceStorage: *c.Spec.Resources.Requests.Storage()},

@@ -49,7 +49,7 @@ func TestMatchAgreesWithKubernetes(t *testing.T) {
 	for range rounds {
 		model := generateVolume(r)
 		c := &corev1.PersistentVolumeClaim{
-			ObjectMeta: metav1.ObjectMeta{Name: "data", UID: "1", Annotations: model.Annotations},
+			Name: "data", UID: "1", Annotations: model.Annotations,
 			Spec: corev1.PersistentVolumeClaimSpec{
 				Resources:                 corev1.VolumeResourceRequirements{Requests: model.Spec.Capacity},
 				AccessModes:               model.Spec.AccessModes,

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -111,10 +112,8 @@ func plainPath(text string) ([]string, bool) {
 		return nil, false
 	}
 	parts := strings.Split(rest, ".")
-	for _, p := range parts {
-		if p == "" {
-			return nil, false
-		}
+	if slices.Contains(parts, "") {
+		return nil, false
 	}
 	return parts, true
 }
@@ -143,7 +142,7 @@ func scalePaths(at string, s *api.DefinitionScale) []api.Problem {
 // Find returns the value at a path of members; nil when there is none.
 func Find(tree map[string]any, path string) any {
 	var v any = tree
-	for _, p := range strings.Split(strings.TrimPrefix(path, "."), ".") {
+	for p := range strings.SplitSeq(strings.TrimPrefix(path, "."), ".") {
 		m, _ := v.(map[string]any)
 		v = m[p]
 	}

@@ -85,8 +85,8 @@ func (a *account) createSecret(ctx context.Context) (*corev1.Secret, error) {
 	}
 
 	secret := &corev1.Secret{
-		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: accountSecret},
-		Data:       map[string][]byte{corev1.TLSPrivateKeyKey: key},
+		Namespace: metav1.NamespaceSystem, Name: accountSecret,
+		Data: map[string][]byte{corev1.TLSPrivateKeyKey: key},
 	}
 	op, err := controller.CreateOperation(api.Secret, secret)
 	if err != nil {

@@ -60,7 +60,7 @@ func newIssuer(t *testing.T, secret *corev1.Secret) *issuer {
 		return "default"
 	}
 	env := controller.Env{Client: c, Now: func() time.Time { return testTime }}
-	return &issuer{Options: Options{Env: env, Authority: Authority{Directory: testDirectory}, FindHostOwner: findOwner}}
+	return &issuer{Env: env, Authority: Authority{Directory: testDirectory}, FindHostOwner: findOwner}
 }
 
 // newSecret returns an issued Secret with a certificate for shop.example that lasts 90 days.

@@ -37,7 +37,7 @@ func newHealthFixture(t *testing.T, webhooks ...string) *healthFixture {
 	f.o.Health = &HealthOptions{
 		ReadAgents: func(context.Context) ([]api.NodeHealth, error) { return f.agents, nil },
 		ReadServers: func(context.Context) health.ServerStatus {
-			return health.ServerStatus{Server: "s", Quorum: f.isLeader, ClusterStatus: api.ClusterStatus{CAExpires: expiry, Answered: f.now}}
+			return health.ServerStatus{Server: "s", Quorum: f.isLeader, CAExpires: expiry, Answered: f.now}
 		},
 	}
 	return f
@@ -122,7 +122,7 @@ func TestIngressErrors(t *testing.T) {
 	f := newHealthFixture(t)
 	ingress := f.create(api.Ingress, "a", "front", `spec: {defaultBackend: {service: {name: web, port: {number: 80}}}}`)
 	f.create(api.Service, "a", "web", `spec: {ports: [{port: 80}]}`)
-	count := api.RequestCount{RequestRoute: api.RequestRoute{IngressUID: ingress.Meta().UID, Service: "web"}}
+	count := api.RequestCount{IngressUID: ingress.Meta().UID, Service: "web"}
 	serve := func(rounds int, good, bad uint64) {
 		for range rounds {
 			count.Responses[1] += good

@@ -223,7 +223,7 @@ func TestNodesAreBelievedOnlyAboutTheirPods(t *testing.T) {
 	f.reports["n1"] = api.MetricsReport{
 		Containers:   []api.ContainerUsage{{PodUID: uid, Name: "main", CPUSeconds: 2, MemoryBytes: 7}},
 		Dependencies: map[string]api.Traffic{dependency.Meta().UID: {Bytes: 11}},
-		Requests:     []api.RequestCount{{RequestRoute: api.RequestRoute{IngressUID: ingress.Meta().UID, Service: "web"}, Responses: [5]uint64{4: 3}}},
+		Requests:     []api.RequestCount{{IngressUID: ingress.Meta().UID, Service: "web", Responses: [5]uint64{4: 3}}},
 	}
 	f.reports["n2"] = api.MetricsReport{Containers: []api.ContainerUsage{{PodUID: uid, Name: "main", MemoryBytes: 999}}}
 	f.runRounds(1)

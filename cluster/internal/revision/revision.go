@@ -156,11 +156,9 @@ func (h History) create(k api.Kind, owner object.Object, template *corev1.PodTem
 	annotations := maps.Clone(owner.Meta().Annotations)
 	delete(annotations, corev1.LastAppliedConfigAnnotation)
 	return Revision{Template: template, ControllerRevision: &appsv1.ControllerRevision{
-		ObjectMeta: metav1.ObjectMeta{
-			Name: owner.Name() + "-" + hash, Namespace: owner.Namespace(), Labels: labels, Annotations: annotations,
-			OwnerReferences: []metav1.OwnerReference{controller.ControllerReference(k, owner)},
-		},
-		Data: runtime.RawExtension{Raw: raw}, Revision: number,
+		Name: owner.Name() + "-" + hash, Namespace: owner.Namespace(), Labels: labels, Annotations: annotations,
+		OwnerReferences: []metav1.OwnerReference{controller.ControllerReference(k, owner)},
+		Data:            runtime.RawExtension{Raw: raw}, Revision: number,
 	}}, nil
 }
 

@@ -12,7 +12,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/validate/content"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
@@ -58,15 +57,14 @@ func (t Volumes) createKeptClaim(ctx context.Context, v *corev1.PersistentVolume
 		return "", err
 	}
 
-	kept := &corev1.PersistentVolume{Spec: *v.Spec.DeepCopy(), ObjectMeta: metav1.ObjectMeta{
+	kept := &corev1.PersistentVolume{Spec: *v.Spec.DeepCopy(),
 		Name:        "pvc-" + uuid.NewV4().String(),
-		Annotations: map[string]string{volume.ProvisionedByAnnotation: volume.Provisioner, volume.AwaitsAnnotation: v.Name},
-	}}
+		Annotations: map[string]string{volume.ProvisionedByAnnotation: volume.Provisioner, volume.AwaitsAnnotation: v.Name}}
 	kept.Spec.Local = &corev1.LocalVolumeSource{Path: volume.PathPrefix + kept.Name}
 	kept.Spec.ClaimRef = &corev1.ObjectReference{APIVersion: "v1", Kind: api.PersistentVolumeClaim.Kind, Namespace: ref.Namespace, Name: name}
 
 	claim := &corev1.PersistentVolumeClaim{
-		ObjectMeta: metav1.ObjectMeta{Namespace: ref.Namespace, Name: name},
+		Namespace: ref.Namespace, Name: name,
 		Spec: corev1.PersistentVolumeClaimSpec{
 			AccessModes: old.Spec.AccessModes, StorageClassName: &kept.Spec.StorageClassName, VolumeName: kept.Name,
 			Resources: corev1.VolumeResourceRequirements{Requests: kept.Spec.Capacity},

@@ -193,13 +193,14 @@ func explained(all []lang.Explanation) string {
 	for _, e := range all {
 		fmt.Fprintln(&b, e.Path)
 		for _, s := range e.Steps {
-			line := fmt.Sprintf("%s%s %s %s", strings.Repeat("  ", s.Depth+1), s.Pos, s.Kind, s.Effect)
+			var line strings.Builder
+			line.WriteString(fmt.Sprintf("%s%s %s %s", strings.Repeat("  ", s.Depth+1), s.Pos, s.Kind, s.Effect))
 			for _, part := range []string{s.Name, string(s.Value), s.Text, s.Note} {
 				if part != "" {
-					line += " | " + part
+					line.WriteString(" | " + part)
 				}
 			}
-			fmt.Fprintln(&b, line)
+			fmt.Fprintln(&b, line.String())
 		}
 		if e.Gap != "" {
 			fmt.Fprintln(&b, "  gap:", e.Gap)

@@ -64,8 +64,7 @@ func (g *Gateway) admitName(from netip.Addr, name dns.ExternalName) (declared, a
 // LookupHost implements dns.External.
 func (g *Gateway) LookupHost(ctx context.Context, from netip.Addr, name dns.ExternalName) ([]netip.Addr, error) {
 	addresses, err := g.resolveName(ctx, from, name, time.Now())
-	var refusal *nonPublicError
-	if errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*nonPublicError](err); ok {
 		g.o.Report(Report{From: from, Reason: api.ReasonUndeclared, Target: refusal.target, Detail: fmt.Sprintf("looked up %q", name.Host), NotPublic: refusal.cause})
 		return nil, err
 	}

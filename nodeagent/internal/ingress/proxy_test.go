@@ -13,7 +13,6 @@ import (
 	"testing"
 
 	networkingv1 "k8s.io/api/networking/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 )
@@ -24,11 +23,11 @@ func toService(name string) *networkingv1.IngressBackend {
 
 // newIngress takes rules as "host|type|path|service".
 func newIngress(name string, rules ...string) *networkingv1.Ingress {
-	in := &networkingv1.Ingress{ObjectMeta: metav1.ObjectMeta{Namespace: "d", Name: name}}
+	in := &networkingv1.Ingress{Namespace: "d", Name: name}
 	for _, text := range rules {
 		f := strings.Split(text, "|")
-		rule := networkingv1.IngressRule{Host: f[0]}
-		rule.HTTP = &networkingv1.HTTPIngressRuleValue{Paths: []networkingv1.HTTPIngressPath{{PathType: new(networkingv1.PathType(f[1])), Path: f[2], Backend: *toService(f[3])}}}
+		rule := networkingv1.IngressRule{Host: f[0],
+			HTTP: &networkingv1.HTTPIngressRuleValue{Paths: []networkingv1.HTTPIngressPath{{PathType: new(networkingv1.PathType(f[1])), Path: f[2], Backend: *toService(f[3])}}}}
 		in.Spec.Rules = append(in.Spec.Rules, rule)
 	}
 	return in
@@ -56,8 +55,8 @@ func TestRouting(t *testing.T) {
 
 func TestOtherControllersKeepTheirClasses(t *testing.T) {
 	classes := []*networkingv1.IngressClass{
-		{ObjectMeta: metav1.ObjectMeta{Name: "ours"}, Spec: networkingv1.IngressClassSpec{Controller: api.IngressController}},
-		{ObjectMeta: metav1.ObjectMeta{Name: "theirs"}, Spec: networkingv1.IngressClassSpec{Controller: "example.com/other"}},
+		{Name: "ours", Spec: networkingv1.IngressClassSpec{Controller: api.IngressController}},
+		{Name: "theirs", Spec: networkingv1.IngressClassSpec{Controller: "example.com/other"}},
 	}
 	for class, want := range map[string]bool{"": true, "ours": true, "absent": true, "theirs": false} {
 		if got := api.IsIngressServed(&networkingv1.Ingress{Spec: networkingv1.IngressSpec{IngressClassName: &class}}, classes); got != want {

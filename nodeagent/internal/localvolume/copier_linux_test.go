@@ -129,7 +129,7 @@ func newDumpingPods(command, path, subPath string) []*corev1.Pod {
 	return []*corev1.Pod{{
 		Spec: corev1.PodSpec{
 			SecurityContext: &corev1.PodSecurityContext{RunAsUser: new(int64(os.Geteuid())), RunAsGroup: new(int64(os.Getegid()))},
-			Volumes:         []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "db"}}}},
+			Volumes:         []corev1.Volume{{Name: "data", PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "db"}}},
 			Containers: []corev1.Container{{
 				Name: "c", Env: []corev1.EnvVar{{Name: dumpCommandVariable, Value: command}, {Name: dumpPathVariable, Value: path}},
 				VolumeMounts: []corev1.VolumeMount{{Name: "scratch", MountPath: "/data/tmp"}, {Name: "data", MountPath: "/data", SubPath: subPath}},

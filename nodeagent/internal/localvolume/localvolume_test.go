@@ -11,7 +11,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -42,11 +41,11 @@ func setUp(t *testing.T, policy corev1.PersistentVolumeReclaimPolicy) (api.Clien
 	}
 	modes, size := []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}, corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}
 	claim := must(system.Create(t.Context(), must(api.Encode(api.PersistentVolumeClaim, &corev1.PersistentVolumeClaim{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "c"},
-		Spec:       corev1.PersistentVolumeClaimSpec{AccessModes: modes, Resources: corev1.VolumeResourceRequirements{Requests: size}, VolumeName: "v"},
+		Namespace: "default", Name: "c",
+		Spec: corev1.PersistentVolumeClaimSpec{AccessModes: modes, Resources: corev1.VolumeResourceRequirements{Requests: size}, VolumeName: "v"},
 	}))))
 	must(system.Create(t.Context(), must(api.Encode(api.PersistentVolume, &corev1.PersistentVolume{
-		ObjectMeta: metav1.ObjectMeta{Name: "v"},
+		Name: "v",
 		Spec: corev1.PersistentVolumeSpec{
 			AccessModes: modes, Capacity: size, NodeAffinity: volume.NodeAffinity("n1"), PersistentVolumeReclaimPolicy: policy,
 			PersistentVolumeSource: corev1.PersistentVolumeSource{Local: &corev1.LocalVolumeSource{Path: volume.PathPrefix + "v"}},

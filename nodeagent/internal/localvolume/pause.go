@@ -86,7 +86,7 @@ func (c *Copier) pauseWriters(ctx context.Context, group []*corev1.PersistentVol
 
 	if len(p.resumers) > 0 {
 		for _, v := range group {
-			c.pauses.Store(v.Name, pauseState{BackupPause: api.BackupPause{Cause: cause, Ongoing: true}, start: p.start})
+			c.pauses.Store(v.Name, pauseState{Cause: cause, Ongoing: true, start: p.start})
 		}
 	}
 	return p, nil

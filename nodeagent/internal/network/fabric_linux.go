@@ -228,7 +228,7 @@ func (f *Fabric) connect(ctx context.Context, p PodNet, a *attachment) error {
 	}
 	defer inside.Close()
 	veth := &netlink.Veth{
-		LinkAttrs:        netlink.LinkAttrs{Name: a.name, MTU: f.tunnel.mtu, HardwareAddr: hardware(0, a.ip)},
+		Name: a.name, MTU: f.tunnel.mtu, HardwareAddr: hardware(0, a.ip),
 		PeerName:         podLink,
 		PeerHardwareAddr: hardware(1, a.ip),
 		PeerNamespace:    netlink.NsFd(p.NetNS),

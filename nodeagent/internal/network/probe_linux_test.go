@@ -22,7 +22,7 @@ func TestProbeTunnel(t *testing.T) {
 		expect("connected", api.TunnelProbe{})
 
 		must(t, b.machine.do(func() error {
-			return netlink.LinkSetMTU(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Name: "lan"}}, underlayMTU-100)
+			return netlink.LinkSetMTU(&netlink.Device{Name: "lan"}, underlayMTU-100)
 		}))
 		expect("with a narrow path", api.TunnelProbe{LostBytes: underlayMTU - tunnelOverhead})
 

@@ -61,8 +61,8 @@ func (c *udpCarrier) setPeers(peers []Peer) (netlink.Link, error) {
 			return nil, nil
 		}
 		tap := &netlink.Tuntap{
-			LinkAttrs: netlink.LinkAttrs{Name: tunnelLink},
-			Mode:      netlink.TUNTAP_MODE_TAP, Flags: netlink.TUNTAP_NO_PI, NonPersist: true, Queues: 1,
+			Name: tunnelLink,
+			Mode: netlink.TUNTAP_MODE_TAP, Flags: netlink.TUNTAP_NO_PI, NonPersist: true, Queues: 1,
 		}
 		if err := c.f.thread.do(func() error { return netlink.LinkAdd(tap) }); err != nil {
 			return nil, fmt.Errorf("create TAP link: %w; the agent needs read and write access to /dev/net/tun", err)

@@ -43,8 +43,8 @@ func openVXLAN(f *Fabric) (carrier, error) {
 	for start := time.Now(); ; time.Sleep(50 * time.Millisecond) {
 		err := f.host.do(func() error {
 			return netlink.LinkAdd(&netlink.Vxlan{
-				LinkAttrs: netlink.LinkAttrs{Name: tunnelLink, MTU: f.tunnel.mtu, Namespace: netlink.NsFd(namespace.Fd())},
-				VxlanId:   tunnelVNI, SrcAddr: f.tunnel.endpoint.Addr().AsSlice(), UDPCSum: true,
+				Name: tunnelLink, MTU: f.tunnel.mtu, Namespace: netlink.NsFd(namespace.Fd()),
+				VxlanId: tunnelVNI, SrcAddr: f.tunnel.endpoint.Addr().AsSlice(), UDPCSum: true,
 				Port: TunnelPort, PortLow: firstSourcePort, PortHigh: unprivilegedPort - 1,
 			})
 		})

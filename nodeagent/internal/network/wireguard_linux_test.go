@@ -54,7 +54,7 @@ func TestPodMTUFollowsPointToPointAddress(t *testing.T) {
 	peer := &net.IPNet{IP: net.IPv4(10, 8, 0, 3), Mask: net.CIDRMask(32, 32)}
 
 	must(t, a.machine.do(func() error {
-		link := &netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "wg0", MTU: 1280}, PeerName: "other"}
+		link := &netlink.Veth{Name: "wg0", MTU: 1280, PeerName: "other"}
 		return errors.Join(
 			netlink.LinkAdd(link),
 			netlink.AddrAdd(link, &netlink.Addr{IPNet: host(single)}),

@@ -26,7 +26,7 @@ func TestAttemptsDuringAPauseDoNotCount(t *testing.T) {
 		}}
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		Run(ctx, &corev1.Probe{ProbeHandler: corev1.ProbeHandler{Exec: &corev1.ExecAction{Command: []string{"true"}}}}, target, func(r Result) {
+		Run(ctx, &corev1.Probe{Exec: &corev1.ExecAction{Command: []string{"true"}}}, target, func(r Result) {
 			if cancel(); r.Err != nil {
 				t.Errorf("an attempt during the pause was reported: %v", r.Err)
 			}

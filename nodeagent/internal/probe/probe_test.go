@@ -80,7 +80,7 @@ func TestHTTP(t *testing.T) {
 			if c.get.Port == (intstr.IntOrString{}) {
 				c.get.Port = port
 			}
-			err := Check(t.Context(), &corev1.Probe{ProbeHandler: corev1.ProbeHandler{HTTPGet: &c.get}}, to)
+			err := Check(t.Context(), &corev1.Probe{HTTPGet: &c.get}, to)
 			expect(t, err, c.want)
 		})
 	}
@@ -102,7 +102,7 @@ func TestTCP(t *testing.T) {
 		t.Fatal(err)
 	}
 	to, port := target(t, l.Addr().String())
-	p := &corev1.Probe{ProbeHandler: corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: port}}}
+	p := &corev1.Probe{TCPSocket: &corev1.TCPSocketAction{Port: port}}
 	expect(t, Check(t.Context(), p, to), "")
 	l.Close()
 	expect(t, Check(t.Context(), p, to), "connection refused")
@@ -115,7 +115,7 @@ func TestExec(t *testing.T) {
 		_, err := io.WriteString(out, strings.Repeat("no! ", 1000))
 		return len(argv) - 1, err
 	}}
-	p := &corev1.Probe{ProbeHandler: corev1.ProbeHandler{Exec: &corev1.ExecAction{Command: []string{"true"}}}}
+	p := &corev1.Probe{Exec: &corev1.ExecAction{Command: []string{"true"}}}
 	expect(t, Check(t.Context(), p, to), "")
 	p.Exec.Command = []string{"false", "1"}
 	err := Check(t.Context(), p, to)
@@ -170,7 +170,7 @@ func TestRunSchedule(t *testing.T) {
 			return 0, nil
 		}}
 		p := &corev1.Probe{
-			ProbeHandler:        corev1.ProbeHandler{Exec: &corev1.ExecAction{Command: []string{"x"}}},
+			Exec:                &corev1.ExecAction{Command: []string{"x"}},
 			InitialDelaySeconds: 5, PeriodSeconds: 10,
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)

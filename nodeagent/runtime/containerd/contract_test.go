@@ -100,7 +100,7 @@ func TestEngineContract(t *testing.T) {
 	ref, secret := registrytest.Serve(t, img)
 	runtimetest.RunEngine(t, func(t *testing.T) runtimetest.EngineFixture {
 		return runtimetest.EngineFixture{
-			Fixture:     runtimetest.Fixture{Runtime: openRuntime(t, newOptions(t, d)), Image: probeImage, Users: true},
+			Runtime: openRuntime(t, newOptions(t, d)), Image: probeImage, Users: true,
 			RemoteImage: ref, Secret: secret,
 		}
 	})

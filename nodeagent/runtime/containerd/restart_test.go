@@ -100,7 +100,7 @@ func TestRestartLosesNothing(t *testing.T) {
 	n.start(runtime.ContainerConfig{ID: "first"})
 	stdin, typed := io.Pipe()
 	defer typed.CloseWithError(io.ErrClosedPipe)
-	n.start(runtime.ContainerConfig{ID: "talker", Streams: runtime.Streams{Stdin: stdin}}, "await:/v/go", "lines:20000", "say:done", "cat", "exit:7")
+	n.start(runtime.ContainerConfig{ID: "talker", Stdin: stdin}, "await:/v/go", "lines:20000", "say:done", "cat", "exit:7")
 	check(t, n.RemoveContainer(t.Context(), "first")) // the one that started the shim
 	n.start(runtime.ContainerConfig{ID: "hog", Resources: runtime.Resources{MemoryBytes: 32 << 20}}, "await:/v/go", "use:0s")
 	if shims := strings.Count(fmt.Sprint(n.daemon.Leftovers()), "containerd-shim"); shims != 1 {

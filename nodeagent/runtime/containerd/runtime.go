@@ -79,7 +79,7 @@ func open(ctx context.Context, o Options) (_ *Runtime, err error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Runtime{images: images{Store: o.Images}, o: o, logger: &logger.Client{Log: o.Logger}, pods: map[string]*pod{}, containers: map[string]*container{}}
+	r := &Runtime{Store: o.Images, o: o, logger: &logger.Client{Log: o.Logger}, pods: map[string]*pod{}, containers: map[string]*container{}}
 	defer func() {
 		if err != nil {
 			r.Close()

@@ -37,7 +37,7 @@ func TestEngineContract(t *testing.T) {
 		_, err := store.Prune(image.PruneOptions{})
 		check(t, err)
 		return runtimetest.EngineFixture{
-			Fixture:     runtimetest.Fixture{Runtime: openRuntime(t), Image: probe64, Users: mapped(ids.users, 1234)},
+			Runtime: openRuntime(t), Image: probe64, Users: mapped(ids.users, 1234),
 			RemoteImage: ref,
 			Secret:      secret,
 		}
@@ -83,7 +83,7 @@ func TestHostIsUnchanged(t *testing.T) {
 	check(t, err)
 	defer out.Close()
 	user := int64(1234)
-	check(t, r.StartContainer(t.Context(), runtime.ContainerConfig{ID: "c", SandboxID: "p", Image: probe64, User: &user, Streams: runtime.Streams{Stdout: out}}))
+	check(t, r.StartContainer(t.Context(), runtime.ContainerConfig{ID: "c", SandboxID: "p", Image: probe64, User: &user, Stdout: out}))
 	var stat unix.Stat_t
 	if err := unix.Stat(out.Name(), &stat); err != nil || stat.Uid != 0 {
 		t.Errorf("owner %d, %v", stat.Uid, err)

@@ -42,8 +42,7 @@ func Init() {
 	// What follows runs only if the command could not take over.
 	said := report{Error: err.Error(), Unsupported: errors.Is(err, runtime.ErrUnsupported)}
 	if said.Unsupported {
-		var u unsupported
-		if errors.As(err, &u) {
+		if u, ok := errors.AsType[unsupported](err); ok {
 			said.Error = string(u)
 		}
 	}

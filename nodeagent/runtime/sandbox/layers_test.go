@@ -129,7 +129,7 @@ func runImage(t *testing.T, ref string, args ...string) string {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
-	if err := r.StartContainer(ctx, runtime.ContainerConfig{ID: "c", SandboxID: "p", Image: ref, Args: args, Streams: runtime.Streams{Stdout: &out}}); err != nil {
+	if err := r.StartContainer(ctx, runtime.ContainerConfig{ID: "c", SandboxID: "p", Image: ref, Args: args, Stdout: &out}); err != nil {
 		t.Fatal(err)
 	}
 	if exit, err := r.Wait(ctx, "c"); err != nil || exit.Code != 0 {

@@ -78,7 +78,7 @@ func playAgent() int {
 		}
 		for n := range 2 {
 			up := firstLine{seen: make(chan struct{})}
-			c := runtime.ContainerConfig{ID: fmt.Sprint(id, "-", n), SandboxID: id, Image: probe64, Streams: runtime.Streams{Stdout: &up},
+			c := runtime.ContainerConfig{ID: fmt.Sprint(id, "-", n), SandboxID: id, Image: probe64, Stdout: &up,
 				Args: []string{"fork:" + os.Args[2], "say:up", "sleep:5m"}}
 			if n == 1 && os.Args[3] == "users" {
 				// Which makes the kernel forget the death signal.
@@ -220,7 +220,7 @@ func TestNothingIsLeft(t *testing.T) {
 			t.Fatal(err)
 		}
 		up := firstLine{seen: make(chan struct{})}
-		if err := r.StartContainer(ctx, runtime.ContainerConfig{ID: "c", SandboxID: "p", Image: probe64, Streams: runtime.Streams{Stdout: &up},
+		if err := r.StartContainer(ctx, runtime.ContainerConfig{ID: "c", SandboxID: "p", Image: probe64, Stdout: &up,
 			Args: []string{"fork:" + mark, "say:up", "sleep:1m"}}); err != nil {
 			t.Fatal(err)
 		}
@@ -228,7 +228,7 @@ func TestNothingIsLeft(t *testing.T) {
 		if err := r.StartContainer(ctx, runtime.ContainerConfig{ID: "bad", SandboxID: "p", Image: probe64, Command: []string{"nothing"}}); err == nil {
 			t.Fatal("a missing command was started")
 		}
-		if _, err := r.Exec(ctx, "c", runtime.ExecConfig{Argv: []string{"probe", "say:x"}, Streams: runtime.Streams{Stdout: io.Discard, Stderr: io.Discard}}); err != nil {
+		if _, err := r.Exec(ctx, "c", runtime.ExecConfig{Argv: []string{"probe", "say:x"}, Stdout: io.Discard, Stderr: io.Discard}); err != nil {
 			t.Fatal(err)
 		}
 		if during := look(t, mark); len(during.processes) < 4 || len(during.namespaces) < 3 {

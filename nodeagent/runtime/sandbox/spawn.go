@@ -213,7 +213,7 @@ func socketPair() (ours, theirs *os.File, err error) {
 
 // execIn runs a command in a container's namespaces and waits for it.
 func execIn(ctx context.Context, c *container, e runtime.ExecConfig) (int, error) {
-	s := spec{Exec: true, Process: setup.Process{Argv: e.Argv, Env: c.spec.Env, Dir: c.spec.Dir, User: c.spec.User, Privileges: c.spec.Privileges}}
+	s := spec{Exec: true, Argv: e.Argv, Env: c.spec.Env, Dir: c.spec.Dir, User: c.spec.User, Privileges: c.spec.Privileges}
 	process, err := c.handle()
 	if err != nil {
 		return 0, err

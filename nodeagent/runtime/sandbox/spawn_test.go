@@ -7,8 +7,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-
-	"github.com/writ-dev/writ/nodeagent/runtime/internal/setup"
 )
 
 // TestConverse: whatever the length of its spec, a child that reads it and becomes
@@ -24,7 +22,7 @@ func TestConverse(t *testing.T) {
 			var s spec
 			child <- errors.Join(json.NewDecoder(theirs).Decode(&s), json.NewEncoder(theirs).Encode(report{Ready: true}), theirs.Close())
 		}()
-		err = converse(t.Context(), control, spec{Process: setup.Process{Env: []string{strings.Repeat("x", n)}}})
+		err = converse(t.Context(), control, spec{Env: []string{strings.Repeat("x", n)}})
 		if err := errors.Join(err, <-child, control.Close()); err != nil {
 			t.Fatalf("%d bytes of environment: %v", n, err)
 		}

@@ -41,9 +41,9 @@ func (t *tree) listAttempts(named []why.Rendering) (attempts []Attempt) {
 	}
 
 	for _, r := range t.resolved {
-		whole := Attempt{Failed: true, EntryPoint: r.doc, Lineage: t.traceLineage(r.entry), Paths: slices.Concat(r.accounted, r.skipped, r.read)}
-		whole.Target = render.Target{Unit: t.name, Environment: t.root.target.Environment}
-		whole.Errors = r.errors
+		whole := Attempt{Failed: true, EntryPoint: r.doc, Lineage: t.traceLineage(r.entry), Paths: slices.Concat(r.accounted, r.skipped, r.read),
+			Target: render.Target{Unit: t.name, Environment: t.root.target.Environment},
+			Errors: r.errors}
 		if r.isIncomplete() {
 			whole.Inputs = r.digestInputs()
 			attempts = append(attempts, whole)

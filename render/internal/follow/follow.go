@@ -200,7 +200,7 @@ func (f *follower) collectUnit(r *Result, u *unit) {
 	case u.warning != nil:
 		r.Replaced[name] = true
 		r.Warnings = append(r.Warnings, *u.warning)
-		r.Attempts = append(r.Attempts, Attempt{Rendering: why.Rendering{Target: u.target}, Failed: true, Lineage: []string{name}})
+		r.Attempts = append(r.Attempts, Attempt{Target: u.target, Failed: true, Lineage: []string{name}})
 	case u.target.Settings.Overrides != nil:
 		r.Relaxed[name] = u.target
 		r.Warnings = append(r.Warnings, u.variations...)

@@ -127,8 +127,7 @@ func (s *Set) constrain(ctx context.Context, documents []object.Object) (found [
 		for _, batch := range c.batches(documents) {
 			v, err := c.evaluate(ctx, documents, batch)
 			found = append(found, v...)
-			var l diag.List
-			if errors.As(err, &l) {
+			if l, ok := errors.AsType[diag.List](err); ok {
 				broken = append(broken, l...)
 				break
 			}
@@ -173,8 +172,7 @@ func (c constraint) evaluate(ctx context.Context, documents []object.Object, bat
 	result, err := c.source.CUE.Eval(ctx, lang.Program{
 		FS: c.source.FS, Entry: entry, Overlay: map[string][]byte{entry: text.Bytes()}, Tests: true,
 	})
-	var l diag.List
-	if errors.As(err, &l) {
+	if l, ok := errors.AsType[diag.List](err); ok {
 		return nil, c.source.relocate(c.withoutComputed(l, entry))
 	}
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // pods makes one pod for each use of cpu, in percent of its request: -1 for one
@@ -15,7 +14,7 @@ import (
 func pods(uses ...int64) []sample {
 	var out []sample
 	for _, u := range uses {
-		p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "p"}, Status: corev1.PodStatus{Phase: corev1.PodRunning}}
+		p := &corev1.Pod{Name: "p", Status: corev1.PodStatus{Phase: corev1.PodRunning}}
 		p.Spec.Containers = []corev1.Container{{Name: "c", Resources: corev1.ResourceRequirements{Requests: corev1.ResourceList{"cpu": resource.MustParse("1")}}}}
 		s := sample{Pod: p}
 		if u != -2 {

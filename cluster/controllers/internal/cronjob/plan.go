@@ -185,9 +185,7 @@ func newJob(c *batchv1.CronJob, due time.Time) *batchv1.Job {
 	}
 	annotations[batchv1.CronJobScheduledTimestampAnnotation] = due.Format(time.RFC3339)
 	return &batchv1.Job{
-		ObjectMeta: metav1.ObjectMeta{
-			Name: fmt.Sprintf("%s-%d", c.Name, due.Unix()/60), Namespace: c.Namespace, Labels: t.Labels, Annotations: annotations,
-		},
+		Name: fmt.Sprintf("%s-%d", c.Name, due.Unix()/60), Namespace: c.Namespace, Labels: t.Labels, Annotations: annotations,
 		Spec: t.Spec,
 	}
 }

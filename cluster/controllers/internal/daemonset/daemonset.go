@@ -182,11 +182,9 @@ func newPod(o object.Object, in input, node string) *corev1.Pod {
 	t.Spec = *specFor(in.set)
 	t.Spec.Affinity = affinity.Pin(t.Spec.Affinity, node)
 	return &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{
-			GenerateName: o.Name() + "-", Namespace: o.Namespace(), Labels: labels, Annotations: t.Annotations, Finalizers: t.Finalizers,
-			OwnerReferences: []metav1.OwnerReference{controller.ControllerReference(api.DaemonSet, o)},
-		},
-		Spec: t.Spec,
+		GenerateName: o.Name() + "-", Namespace: o.Namespace(), Labels: labels, Annotations: t.Annotations, Finalizers: t.Finalizers,
+		OwnerReferences: []metav1.OwnerReference{controller.ControllerReference(api.DaemonSet, o)},
+		Spec:            t.Spec,
 	}
 }
 

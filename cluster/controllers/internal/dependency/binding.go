@@ -39,7 +39,7 @@ func planBindings(v *view, p access.Policy, hasStalePods bool, now time.Time) (o
 		if !wanted || isTerminating(v, namespace) {
 			continue
 		}
-		next, write := api.Binding{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: d.Name}, Spec: spec}, controller.CreateOperation
+		next, write := api.Binding{Namespace: namespace, Name: d.Name, Spec: spec}, controller.CreateOperation
 		if live != nil {
 			next, write = *live, controller.UpdateOperation
 		}

@@ -56,7 +56,7 @@ func NewWithOptions(env controller.Env, options access.Options) (*controller.Con
 		{Kind: api.Namespace, Map: when(func(o object.Object) any { return labelsOf(o) }, r.invalidate(func(_ context.Context, o object.Object) []unit {
 			return []unit{{namespace: o.Name()}}
 		}))},
-		{Kind: api.Lease, ListOptions: api.ListOptions{Namespace: corev1.NamespaceNodeLease}, Map: func(_ context.Context, c controller.Change) []object.Key {
+		{Kind: api.Lease, Namespace: corev1.NamespaceNodeLease, Map: func(_ context.Context, c controller.Change) []object.Key {
 			return r.tracker.enqueueLater(r.now(), r.tracker.findReaders(c))
 		}},
 		{Kind: api.GrantKind, Map: r.invalidateGrant},

@@ -11,7 +11,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
@@ -163,7 +162,7 @@ func (r *reconciler) planPods(p access.Policy, pods []object.Object, digest stri
 		}
 		op := precondition(api.ActionUpdateStatus, o)
 		// The registry reads only the status, and encoding the rest is costly.
-		status := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name}, Status: next.Status}
+		status := &corev1.Pod{Namespace: pod.Namespace, Name: pod.Name, Status: next.Status}
 		if op.Object, err = api.Encode(api.Pod, status); err != nil {
 			return nil, err
 		}

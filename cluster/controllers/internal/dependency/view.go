@@ -79,7 +79,7 @@ func (v *view) Get(k object.Key) (object.Object, bool) {
 
 // List yields a namespace's objects of one kind.
 func (v *view) List(group, kind, namespace string) iter.Seq[object.Object] {
-	return slices.Values(v.query(read{Key: object.Key{Group: group, Kind: kind, Namespace: namespace}}))
+	return slices.Values(v.query(read{Group: group, Kind: kind, Namespace: namespace}))
 }
 
 // Find returns a namespace's objects of one kind that match a term.

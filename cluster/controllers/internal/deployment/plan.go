@@ -130,10 +130,8 @@ func newSet(in input, old []set, n int) (*appsv1.ReplicaSet, error) {
 	selector.MatchLabels[appsv1.DefaultDeploymentUniqueLabelKey] = hash
 	count := int32(n)
 	rs := &appsv1.ReplicaSet{
-		ObjectMeta: metav1.ObjectMeta{
-			Name: d.Name + "-" + hash, Namespace: d.Namespace, Labels: labels,
-			OwnerReferences: []metav1.OwnerReference{controller.ControllerReference(api.Deployment, in.object)},
-		},
+		Name: d.Name + "-" + hash, Namespace: d.Namespace, Labels: labels,
+		OwnerReferences: []metav1.OwnerReference{controller.ControllerReference(api.Deployment, in.object)},
 		Spec: appsv1.ReplicaSetSpec{
 			Replicas: &count, MinReadySeconds: d.Spec.MinReadySeconds, Selector: selector,
 			Template: *d.Spec.Template.DeepCopy(),

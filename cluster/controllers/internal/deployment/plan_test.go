@@ -21,7 +21,7 @@ func template(image string) corev1.PodTemplateSpec {
 
 func web(replicas int32, image string) *appsv1.Deployment {
 	return &appsv1.Deployment{
-		ObjectMeta: metav1.ObjectMeta{Name: "web", Namespace: "default", Generation: 1},
+		Name: "web", Namespace: "default", Generation: 1,
 		Spec: appsv1.DeploymentSpec{
 			Replicas: &replicas, Template: template(image),
 			Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}},
@@ -33,9 +33,9 @@ func web(replicas int32, image string) *appsv1.Deployment {
 // some are available.
 func with(name, image string, age time.Duration, replicas, available int32) set {
 	rs := &appsv1.ReplicaSet{
-		ObjectMeta: metav1.ObjectMeta{Name: name, CreationTimestamp: metav1.NewTime(now.Add(-age)), Annotations: map[string]string{revisionAnnotation: "1"}},
-		Spec:       appsv1.ReplicaSetSpec{Replicas: &replicas, Template: template(image)},
-		Status:     appsv1.ReplicaSetStatus{Replicas: replicas, ReadyReplicas: available, AvailableReplicas: available},
+		Name: name, CreationTimestamp: metav1.NewTime(now.Add(-age)), Annotations: map[string]string{revisionAnnotation: "1"},
+		Spec:   appsv1.ReplicaSetSpec{Replicas: &replicas, Template: template(image)},
+		Status: appsv1.ReplicaSetStatus{Replicas: replicas, ReadyReplicas: available, AvailableReplicas: available},
 	}
 	return set{ReplicaSet: rs}
 }

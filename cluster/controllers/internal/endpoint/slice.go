@@ -74,11 +74,9 @@ func newSlice(o object.Object, svc *corev1.Service, key string, part int) *disco
 	h := fnv.New32a()
 	fmt.Fprintf(h, "%s\x00%s\x00%d", svc.UID, key, part)
 	return &discoveryv1.EndpointSlice{
-		ObjectMeta: metav1.ObjectMeta{
-			Name: fmt.Sprintf("%s-%08x", svc.Name, h.Sum32()), Namespace: svc.Namespace, Labels: l,
-			OwnerReferences: []metav1.OwnerReference{controller.ControllerReference(api.Service, o)},
-		},
-		AddressType: discoveryv1.AddressTypeIPv4,
+		Name: fmt.Sprintf("%s-%08x", svc.Name, h.Sum32()), Namespace: svc.Namespace, Labels: l,
+		OwnerReferences: []metav1.OwnerReference{controller.ControllerReference(api.Service, o)},
+		AddressType:     discoveryv1.AddressTypeIPv4,
 	}
 }
 

@@ -27,12 +27,10 @@ func newPod(o object.Object, job *batchv1.Job, a attempt) *corev1.Pod {
 	}
 	maps.Copy(t.Labels, api.JobLabels(job.Name, string(job.UID)))
 	p := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{
-			GenerateName: job.Name + "-", Namespace: job.Namespace, Labels: t.Labels, Annotations: t.Annotations,
-			Finalizers:      append(t.Finalizers, finalizer),
-			OwnerReferences: []metav1.OwnerReference{controller.ControllerReference(api.Job, o)},
-		},
-		Spec: t.Spec,
+		GenerateName: job.Name + "-", Namespace: job.Namespace, Labels: t.Labels, Annotations: t.Annotations,
+		Finalizers:      append(t.Finalizers, finalizer),
+		OwnerReferences: []metav1.OwnerReference{controller.ControllerReference(api.Job, o)},
+		Spec:            t.Spec,
 	}
 	if isIndexed(job) {
 		assignIndex(p, job, a)

@@ -14,7 +14,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
@@ -87,7 +86,7 @@ func (r *reconciler) furnish(ctx context.Context, ns object.Object) error {
 	if !apierrors.IsNotFound(err) {
 		return err
 	}
-	sa, err := api.Encode(api.ServiceAccount, &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: ns.Name(), Name: account}})
+	sa, err := api.Encode(api.ServiceAccount, &corev1.ServiceAccount{Namespace: ns.Name(), Name: account})
 	if err != nil {
 		return err
 	}

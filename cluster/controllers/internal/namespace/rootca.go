@@ -7,7 +7,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
@@ -41,7 +40,7 @@ func NewRootCAPublisher(env controller.Env, ca []byte) (*controller.Controller, 
 
 func publishRootCA(ctx context.Context, c api.Client, namespace string, ca []byte) error {
 	data := map[string]string{corev1.ServiceAccountRootCAKey: string(ca)}
-	want, write := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: rootCAConfigMap}}, controller.CreateOperation
+	want, write := &corev1.ConfigMap{Namespace: namespace, Name: rootCAConfigMap}, controller.CreateOperation
 	switch live, err := controller.Get[corev1.ConfigMap](ctx, c, api.ConfigMap.Key(namespace, rootCAConfigMap)); {
 	case apierrors.IsNotFound(err):
 	case err != nil:

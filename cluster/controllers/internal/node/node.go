@@ -85,7 +85,7 @@ func New(o Options) (*controller.Controller, error) {
 		Env:  o.Env,
 		Watches: []controller.Watch{
 			{Kind: api.Node},
-			{Kind: api.Lease, ListOptions: api.ListOptions{Namespace: leaseNamespace}, Map: leaseToNode},
+			{Kind: api.Lease, Namespace: leaseNamespace, Map: leaseToNode},
 			{Kind: api.Pod, Map: r.podToNode},
 		},
 		Reconciler: r,

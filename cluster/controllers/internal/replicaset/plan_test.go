@@ -15,7 +15,7 @@ var now = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
 // made is a pod that was created some time ago.
 func made(name string, ago time.Duration, edit ...func(*corev1.Pod)) pod {
-	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, CreationTimestamp: metav1.NewTime(now.Add(-ago))}}
+	p := &corev1.Pod{Name: name, CreationTimestamp: metav1.NewTime(now.Add(-ago))}
 	p.Status.Phase = corev1.PodRunning
 	p.Spec.NodeName = "n"
 	for _, e := range edit {

@@ -225,11 +225,9 @@ func (r *reconciler) operations(o object.Object, rs *appsv1.ReplicaSet, p *decis
 func newPod(k api.Kind, o object.Object, rs *appsv1.ReplicaSet) *corev1.Pod {
 	t := rs.Spec.Template.DeepCopy()
 	return &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{
-			GenerateName: rs.Name + "-", Namespace: rs.Namespace,
-			Labels: t.Labels, Annotations: t.Annotations, Finalizers: t.Finalizers,
-			OwnerReferences: []metav1.OwnerReference{controller.ControllerReference(k, o)},
-		},
-		Spec: t.Spec,
+		GenerateName: rs.Name + "-", Namespace: rs.Namespace,
+		Labels: t.Labels, Annotations: t.Annotations, Finalizers: t.Finalizers,
+		OwnerReferences: []metav1.OwnerReference{controller.ControllerReference(k, o)},
+		Spec:            t.Spec,
 	}
 }

@@ -39,9 +39,8 @@ func claimName(template, pod string) string { return template + "-" + pod }
 func addClaimVolumes(p *corev1.Pod, templates []corev1.PersistentVolumeClaim) {
 	for _, t := range templates {
 		p.Spec.Volumes = slices.DeleteFunc(p.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == t.Name })
-		p.Spec.Volumes = append(p.Spec.Volumes, corev1.Volume{Name: t.Name, VolumeSource: corev1.VolumeSource{
-			PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: claimName(t.Name, p.Name)},
-		}})
+		p.Spec.Volumes = append(p.Spec.Volumes, corev1.Volume{Name: t.Name,
+			PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: claimName(t.Name, p.Name)}})
 	}
 }
 
@@ -95,10 +94,9 @@ func (s claimSet) computeClaims(create []creation) map[string]*corev1.Persistent
 			name := claimName(t.Name, podName(s.set.Name, n))
 			c := s.live[name].DeepCopy()
 			if c == nil && mayCreate {
-				c = &corev1.PersistentVolumeClaim{Spec: t.Spec, ObjectMeta: metav1.ObjectMeta{
+				c = &corev1.PersistentVolumeClaim{Spec: t.Spec,
 					Name: name, Namespace: s.set.Namespace, Annotations: t.Annotations, Finalizers: t.Finalizers,
-					Labels: labels.Merge(t.Labels, s.set.Spec.Selector.MatchLabels),
-				}}
+					Labels: labels.Merge(t.Labels, s.set.Spec.Selector.MatchLabels)}
 			}
 			if c != nil {
 				s.setOwner(c, n)

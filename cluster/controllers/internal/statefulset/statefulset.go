@@ -185,10 +185,8 @@ func newPod(o object.Object, c creation) *corev1.Pod {
 	labels[appsv1.StatefulSetRevisionLabel] = c.revision.Name
 	t.Spec.Hostname, t.Spec.Subdomain = name, c.service
 	return &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{
-			Name: name, Namespace: o.Namespace(), Labels: labels, Annotations: t.Annotations, Finalizers: t.Finalizers,
-			OwnerReferences: []metav1.OwnerReference{controller.ControllerReference(api.StatefulSet, o)},
-		},
-		Spec: t.Spec,
+		Name: name, Namespace: o.Namespace(), Labels: labels, Annotations: t.Annotations, Finalizers: t.Finalizers,
+		OwnerReferences: []metav1.OwnerReference{controller.ControllerReference(api.StatefulSet, o)},
+		Spec:            t.Spec,
 	}
 }

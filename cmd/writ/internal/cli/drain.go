@@ -15,7 +15,7 @@ import (
 )
 
 func (a *app) drainCmd() *cobra.Command {
-	o := drain.Options{LostOptions: drain.LostOptions{RemoveServer: members.Remove}}
+	o := drain.Options{RemoveServer: members.Remove}
 	cmd := a.nodeCmd("drain", "Cordon a node and evict its pods, or retire a lost machine", func(ctx context.Context, c *client.Client, node string) (drain.Result, error) {
 		return drain.Run(ctx, a.ui, c, node, o)
 	})

@@ -49,8 +49,8 @@ func (f Connector) OpenProject() (*project.Project, error) {
 		}}
 	}
 
-	config := project.Config{Path: dir}
-	config.Environments = f.Environments
+	config := project.Config{Path: dir,
+		Environments: f.Environments}
 	return project.Open(config)
 }
 

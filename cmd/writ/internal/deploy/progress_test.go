@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/converge"
@@ -45,7 +44,7 @@ func TestProgressNamesEachCauseOnce(t *testing.T) {
 
 func TestProbeErrorIsPrintedOnceInEitherOrder(t *testing.T) {
 	const cause = "Readiness probe failed: connect to 10.0.0.7: refused"
-	event, err := api.Encode(api.EventKind, &corev1.Event{Type: corev1.EventTypeWarning, Reason: "Unhealthy", Message: cause, ObjectMeta: metav1.ObjectMeta{Name: "e"}})
+	event, err := api.Encode(api.EventKind, &corev1.Event{Type: corev1.EventTypeWarning, Reason: "Unhealthy", Message: cause, Name: "e"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -143,10 +143,8 @@ func (c *Change) Commit(ctx context.Context, o Options) (uint64, error) {
 				c.printCanaryLogs(ctx, p.Key)
 			}
 		},
-		CommitOptions: apply.CommitOptions{
-			Bundle: c.bundle, Server: c.server, KeepRevisions: o.KeepRevisions,
-			Accept: slices.Concat(o.Accept, c.answered), Command: c.formatCommand(),
-		},
+		Bundle: c.bundle, Server: c.server, KeepRevisions: o.KeepRevisions,
+		Accept: slices.Concat(o.Accept, c.answered), Command: c.formatCommand(),
 		Report: c.reportStage,
 	}
 	options.Hooks = &apply.HookOptions{Timeout: o.Timeout, Progress: func(p apply.Progress) {

@@ -42,7 +42,7 @@ type machine struct {
 }
 
 func newLab(t testing.TB, dir string) *lab {
-	l := &lab{t: t, dir: dir, bridge: &netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "lab", HardwareAddr: net.HardwareAddr{2, 0, 0, 0, 0, 1}}}}
+	l := &lab{t: t, dir: dir, bridge: &netlink.Bridge{Name: "lab", HardwareAddr: net.HardwareAddr{2, 0, 0, 0, 0, 1}}}
 	_, modules, cache := harness.ReadGoEnv()
 	l.env = append(os.Environ(), "HOME="+dir, "XDG_STATE_HOME=", "XDG_CACHE_HOME=", "XDG_DATA_HOME=", "PATH="+harness.BinDir+":"+os.Getenv("PATH"),
 		"GOMODCACHE="+modules, "GOCACHE="+cache, "GOFLAGS=-buildvcs=false", "WRIT_REGISTRY_MIRRORS=*="+labAddress+":5000")
@@ -52,10 +52,10 @@ func newLab(t testing.TB, dir string) *lab {
 }
 
 func (l *lab) configureLink(h *netlink.Handle, name, address string) {
-	link := &netlink.Device{LinkAttrs: netlink.LinkAttrs{Name: name}}
+	link := &netlink.Device{Name: name}
 	must(l.t, h.AddrAdd(link, &netlink.Addr{IPNet: &net.IPNet{IP: net.ParseIP(address), Mask: net.CIDRMask(24, 32)}}))
 	must(l.t, h.LinkSetUp(link))
-	must(l.t, h.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Name: "lo"}}))
+	must(l.t, h.LinkSetUp(&netlink.Device{Name: "lo"}))
 }
 
 // addMachine creates a machine whose default route leads to the test.
@@ -69,7 +69,7 @@ func (l *lab) addMachine(name string) machine {
 	l.t.Cleanup(func() { input.Close(); _ = holder.Wait() })
 	m := machine{
 		name: name, address: fmt.Sprint("172.31.0.", 10+l.machines), namespace: fmt.Sprintf("/proc/%d/ns/net", holder.Process.Pid),
-		port: &netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: name}, PeerName: "eth0", PeerNamespace: netlink.NsPid(holder.Process.Pid)},
+		port: &netlink.Veth{Name: name, PeerName: "eth0", PeerNamespace: netlink.NsPid(holder.Process.Pid)},
 	}
 	must(l.t, netlink.LinkAdd(m.port))
 	must(l.t, netlink.LinkSetUp(m.port))
@@ -93,7 +93,7 @@ func (l *lab) connect(m machine) { must(l.t, netlink.LinkSetMaster(m.port, l.bri
 // addBlackHole returns a bridge that is down. A port without a bridge would still
 // deliver to the test.
 func (l *lab) addBlackHole(m machine) netlink.Link {
-	hole := &netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "void-" + m.name}}
+	hole := &netlink.Bridge{Name: "void-" + m.name}
 	if err := netlink.LinkAdd(hole); !os.IsExist(err) {
 		must(l.t, err)
 	}

@@ -83,7 +83,7 @@ func (c *scaleCluster) addNodes(n int, level simulation) {
 
 // renewLease reports as applied the revision of its previous renewal, or that of a change.
 func renewLease(ctx context.Context, c *client.Client, node string, delay time.Duration, changed <-chan uint64) error {
-	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: corev1.NamespaceNodeLease, Name: node}}
+	lease := &coordinationv1.Lease{Namespace: corev1.NamespaceNodeLease, Name: node}
 	lease.Spec.LeaseDurationSeconds = new(int32(leaseSeconds))
 	var applied uint64
 	for write := c.Create; ; write, delay = c.Update, leaseInterval {

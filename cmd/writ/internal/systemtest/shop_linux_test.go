@@ -143,5 +143,5 @@ func pushIndex(t testing.TB, tag string, image v1.Image) {
 	must(t, err)
 	ref, err := name.NewTag(mirror + "/" + tag)
 	must(t, err)
-	must(t, remote.WriteIndex(ref, mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: image, Descriptor: v1.Descriptor{Platform: config.Platform()}})))
+	must(t, remote.WriteIndex(ref, mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: image, Platform: config.Platform()})))
 }

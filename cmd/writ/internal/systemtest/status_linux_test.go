@@ -23,7 +23,7 @@ func TestStatus(t *testing.T) {
 	if !harness.EnterIsolatedNetwork(t) {
 		return
 	}
-	must(t, netlink.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Name: "lo"}}))
+	must(t, netlink.LinkSetUp(&netlink.Device{Name: "lo"}))
 	params := harness.ConfigureScripts(t, "testdata/status", nil)
 	params.Cmds["tmpfs"], params.Cmds["issue"] = mountTmpfs, issueKubeconfig
 	testscript.Run(t, params)

@@ -76,7 +76,7 @@ func (p *Project) locateFields(ctx context.Context, d render.Document, paths []s
 	for i, path := range paths {
 		at := d.Origin.Field(path)
 		if positions = append(positions, at); program >= 0 && (at.Line == 0 || at == d.Origin.Field("") && strings.HasSuffix(at.File, "sonnet")) {
-			questions, asked = append(questions, why.Question{Found: why.Found{Rendering: p.Programs[program], Document: d}, Path: path}), append(asked, i)
+			questions, asked = append(questions, why.Question{Rendering: p.Programs[program], Document: d, Path: path}), append(asked, i)
 		}
 	}
 	if len(questions) == 0 {

@@ -27,7 +27,6 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 	cluster "github.com/writ-dev/writ/cluster/server"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/project"
 )
 
 func must[T any](v T, err error) T {
@@ -177,7 +176,7 @@ func TestMarkupStaysText(t *testing.T) {
 		`{apiVersion: writ.dev/v1alpha1, kind: Monitor, metadata: {name: p, namespace: default}, spec: {workload: {kind: Pod, name: p}, status: {port: 80}}}`,
 		`{apiVersion: v1, kind: Event, metadata: {name: e, namespace: default}, involvedObject: {kind: Pod, name: p, namespace: default}, message: '`+markup+`'}`)
 	var logs strings.Builder
-	_ = api.LogResult{Lines: []api.LogLine{{LogSource: api.LogSource{Pod: "gone"}, Time: time.Now(), Text: []byte(markup)}}, Notes: []api.LogNote{{Message: "node two is away"}}}.Encode(&logs)
+	_ = api.LogResult{Lines: []api.LogLine{{Pod: "gone", Time: time.Now(), Text: []byte(markup)}}, Notes: []api.LogNote{{Message: "node two is away"}}}.Encode(&logs)
 	f.answer("/logs", 200, logs.String())
 	f.answer("/proxy/statusz", 200, markup+strings.Repeat("y", 2000)+"\nsecond")
 	f.answer(api.PathAlerts, 200, string(must(json.Marshal([]api.Alert{{Name: markup, Namespace: "default", Workload: "Pod/p", State: api.AlertFiring}}))))
@@ -208,7 +207,7 @@ func TestSecretsAreNotShown(t *testing.T) {
     warnings: ["fetch https://u:sha@hunter2@git.example/r"], pending: {revision: "main@sha1:12", approval: abc, reasons: [deletes a claim]}}}`
 	f.answer("/sources/s", 200, string(parseObject(source).JSON()))
 	root := f.start(Options{LoadProject: func(context.Context) (*Project, error) {
-		return &Project{Environment: project.Environment{Bundle: b}}, nil
+		return &Project{Bundle: b}, nil
 	}})
 	expect(t, getPage(root, "default/Deployment/web"), "!hunter2", "env[PASSWORD].value", "web:2<small>differs", "3<small>differs from the cluster, which has 0", "/work</td>", "app.yaml:2:")
 	expect(t, getPage(root, "default/Source/s"), "!hunter2", "https://git.example/r", "deletes a claim", "writ sync approve s abc -n default",
@@ -349,7 +348,7 @@ func TestSizing(t *testing.T) {
 	const section, proxy = "default/Deployment/web?section=sizing", "/services/prometheus:9090/proxy/api/v1/"
 	expect(t, get(f.start(Options{})+section), "requests.memory", "no-data", "!fits")
 	root := f.start(Options{Kubernetes: true, Prometheus: client.PrometheusServer{Address: "monitoring/prometheus:9090"}, LoadProject: func(context.Context) (*Project, error) {
-		return &Project{Environment: project.Environment{Bundle: b}}, nil
+		return &Project{Bundle: b}, nil
 	}})
 	f.answer(proxy+"query", 503, "")
 	expect(t, get(root+section), "the recorded usage is unavailable")

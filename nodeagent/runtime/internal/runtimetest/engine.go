@@ -174,7 +174,7 @@ func testCapabilities(t *testing.T, s engineSuite) {
 	wantOutput(t, s.run(t, change, actions...), want...)
 	var out output
 	_, err := s.engine.Exec(s.ctx, s.start(t, change, "sleep:1m").id,
-		runtime.ExecConfig{Argv: append([]string{"probe"}, actions...), Streams: runtime.Streams{Stdout: &out}})
+		runtime.ExecConfig{Argv: append([]string{"probe"}, actions...), Stdout: &out})
 	check(t, err)
 	wantOutput(t, out.String(), want...)
 	for _, name := range []string{"NET_RAW", "NET_ADMIN", "SYS_ADMIN", "BPF", "ALL"} {

@@ -16,7 +16,7 @@ func testExec(t *testing.T, s *suite) {
 	run := func(stdin string, argv ...string) (int, string, string) {
 		t.Helper()
 		var out, errs output
-		code, err := s.Runtime.Exec(s.ctx, c.id, runtime.ExecConfig{Argv: argv, Streams: runtime.Streams{Stdin: strings.NewReader(stdin), Stdout: &out, Stderr: &errs}})
+		code, err := s.Runtime.Exec(s.ctx, c.id, runtime.ExecConfig{Argv: argv, Stdin: strings.NewReader(stdin), Stdout: &out, Stderr: &errs})
 		if err != nil {
 			t.Fatalf("Exec %v: %v", argv, err)
 		}
@@ -122,7 +122,7 @@ func testPod(t *testing.T, s *suite) {
 		c := s.start(t, func(c *runtime.ContainerConfig) { c.SandboxID = pod }, "say:up", "sleep:1m")
 		c.until(t, "up")
 		var out output
-		if _, err := s.Runtime.Exec(s.ctx, c.id, runtime.ExecConfig{Argv: []string{"probe", "hostname"}, Streams: runtime.Streams{Stdout: &out}}); err != nil {
+		if _, err := s.Runtime.Exec(s.ctx, c.id, runtime.ExecConfig{Argv: []string{"probe", "hostname"}, Stdout: &out}); err != nil {
 			t.Fatalf("Exec: %v", err)
 		}
 		return out.String()

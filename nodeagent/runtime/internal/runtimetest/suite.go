@@ -112,7 +112,7 @@ func (s *suite) tryStart(change func(*runtime.ContainerConfig), actions ...strin
 	s.n++
 	c := &running{id: fmt.Sprint("c", s.n)}
 	s.mu.Unlock()
-	config := runtime.ContainerConfig{ID: c.id, SandboxID: "pod", Image: s.Image, Args: actions, Streams: runtime.Streams{Stdout: &c.out, Stderr: &c.err}}
+	config := runtime.ContainerConfig{ID: c.id, SandboxID: "pod", Image: s.Image, Args: actions, Stdout: &c.out, Stderr: &c.err}
 	if change != nil {
 		change(&config)
 		c.id = config.ID

@@ -33,12 +33,13 @@ func formatLine(n *Node) string {
 
 // joinLabels writes nested structs of one field as "a: b: c: ".
 func joinLabels(f Field) (string, *Node) {
-	labels := cue.QuoteLabel(f.Name) + ": "
+	var labels strings.Builder
+	labels.WriteString(cue.QuoteLabel(f.Name) + ": ")
 	for f.Value.reference == "" && len(f.Value.Fields) == 1 {
 		f = f.Value.Fields[0]
-		labels += cue.QuoteLabel(f.Name) + ": "
+		labels.WriteString(cue.QuoteLabel(f.Name) + ": ")
 	}
-	return labels, f.Value
+	return labels.String(), f.Value
 }
 
 // formatValue returns prefix and the value, on one line if that fits at this depth.
@@ -53,11 +54,12 @@ func formatValue(prefix string, n *Node, depth int) string {
 	if len(n.Items[0].Fields) > 0 && len(n.Items) == 1 {
 		return prefix + "[" + formatBlock(n.Items[0], depth) + "]"
 	}
-	text := prefix + "[\n"
+	var text strings.Builder
+	text.WriteString(prefix + "[\n")
 	for _, item := range n.Items {
-		text += formatValue("", item, depth+1) + ",\n"
+		text.WriteString(formatValue("", item, depth+1) + ",\n")
 	}
-	return text + "]"
+	return text.String() + "]"
 }
 
 // formatBlock returns a struct with one field on each line.

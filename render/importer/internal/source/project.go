@@ -46,11 +46,11 @@ func (u *Unit) format(label string) string {
 		prefix += commonName + " & "
 	}
 	if u.isWorkload() {
-		hidden := ""
+		var hidden strings.Builder
 		for _, f := range u.ports {
-			hidden += "\n" + f.Name + ": " + f.Value.Text
+			hidden.WriteString("\n" + f.Name + ": " + f.Value.Text)
 		}
-		return prefix + "{" + hidden + formatBlock(u.Spec, 0)[1:] + "\n"
+		return prefix + "{" + hidden.String() + formatBlock(u.Spec, 0)[1:] + "\n"
 	}
 	return formatValue(prefix, u.Spec, 0) + "\n"
 }

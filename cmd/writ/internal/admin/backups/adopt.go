@@ -156,13 +156,13 @@ func (r *restorer) adoptLostVolume(ctx context.Context, d health.UnexpectedData)
 	name := cmp.Or(r.o.As, record.Claim)
 	size := corev1.ResourceList{corev1.ResourceStorage: record.Size}
 	v := &corev1.PersistentVolume{
-		ObjectMeta: metav1.ObjectMeta{Name: d.Volume},
+		Name: d.Volume,
 		Spec: corev1.PersistentVolumeSpec{
 			Capacity: size, AccessModes: record.AccessModes, StorageClassName: record.StorageClass, PersistentVolumeReclaimPolicy: record.ReclaimPolicy,
 		},
 	}
 	claim := linkClaim(v, d.Node, name, &corev1.PersistentVolumeClaim{
-		ObjectMeta: metav1.ObjectMeta{Namespace: record.Namespace, Name: record.Claim, Labels: record.Labels},
+		Namespace: record.Namespace, Name: record.Claim, Labels: record.Labels,
 		Spec: corev1.PersistentVolumeClaimSpec{
 			AccessModes: record.AccessModes, StorageClassName: &record.StorageClass, Resources: corev1.VolumeResourceRequirements{Requests: size},
 		},

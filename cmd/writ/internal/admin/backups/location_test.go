@@ -21,7 +21,7 @@ func TestParseLocation(t *testing.T) {
 		}
 	}
 
-	for _, path := range strings.Fields(`gs://b/ https://me:hunter2@h/ file:///x s3:/x s3:x S3://b/ s3:// s3:///x s3://127.0.0.1:9/prod/
+	for path := range strings.FieldsSeq(`gs://b/ https://me:hunter2@h/ file:///x s3:/x s3:x S3://b/ s3:// s3:///x s3://127.0.0.1:9/prod/
 		s3://me:hunter2@b/ s3://b// s3://b/a//c s3://b/../c s3://b/?key=hunter2 me@host:/path/ host:path host: [::1]:path`) {
 		err := CheckLocation(path)
 		if _, ok := errors.AsType[terminal.UsageError](err); !ok || strings.Contains(err.Error(), "hunter2") {

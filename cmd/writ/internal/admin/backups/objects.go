@@ -258,7 +258,7 @@ func planRebinding(v *corev1.PersistentVolume, old *corev1.PersistentVolumeClaim
 
 // copyClaim returns a new claim like old, for the volume of a name or, with "", for any.
 func copyClaim(old *corev1.PersistentVolumeClaim, volumeName string) *corev1.PersistentVolumeClaim {
-	claim := &corev1.PersistentVolumeClaim{Spec: *old.Spec.DeepCopy(), ObjectMeta: metav1.ObjectMeta{Namespace: old.Namespace, Name: old.Name, Labels: maps.Clone(old.Labels)}}
+	claim := &corev1.PersistentVolumeClaim{Spec: *old.Spec.DeepCopy(), Namespace: old.Namespace, Name: old.Name, Labels: maps.Clone(old.Labels)}
 	claim.Spec.VolumeName = volumeName
 	if volumeName != "" {
 		claim.Spec.Selector = nil

@@ -20,8 +20,8 @@ import (
 func newUsedVolume(uid types.UID, source string) *corev1.PersistentVolume {
 	annotations := map[string]string{volume.StateAnnotation: volume.StateCreated, volume.SourceAnnotation: source}
 	return &corev1.PersistentVolume{
-		ObjectMeta: metav1.ObjectMeta{Name: "pvc-" + string(uid), UID: uid, Annotations: annotations},
-		Spec:       corev1.PersistentVolumeSpec{NodeAffinity: volume.NodeAffinity("n1")},
+		Name: "pvc-" + string(uid), UID: uid, Annotations: annotations,
+		Spec: corev1.PersistentVolumeSpec{NodeAffinity: volume.NodeAffinity("n1")},
 	}
 }
 
@@ -30,8 +30,8 @@ func TestDecideOutcome(t *testing.T) {
 	created := time.Date(2030, 1, 2, 0, 0, 0, 0, time.UTC)
 
 	claim := &corev1.PersistentVolumeClaim{}
-	deleting := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{DeletionTimestamp: &metav1.Time{Time: created}}}
-	instance := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{volume.InstanceLabel: "db"}}}
+	deleting := &corev1.PersistentVolumeClaim{DeletionTimestamp: &metav1.Time{Time: created}}
+	instance := &corev1.PersistentVolumeClaim{Labels: map[string]string{volume.InstanceLabel: "db"}}
 
 	same, other := newUsedVolume("saved", ""), newUsedVolume("other", "")
 	unmounted, moving := newUsedVolume("other", ""), newUsedVolume("other", "")

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/server"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
@@ -17,7 +16,7 @@ func TestLateVolumeIsNamed(t *testing.T) {
 	created := time.Date(2030, 1, 1, 2, 0, 0, 0, time.UTC)
 	info := server.BackupInfo{Created: created, Encrypted: true, BackupContents: &server.BackupContents{HasVolumes: true}}
 	for name, copied := range map[string]time.Time{"prompt": created.Add(time.Second), "late": created.Add(time.Minute), "undated": {}} {
-		v := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: name}}
+		v := &corev1.PersistentVolume{Name: name}
 		info.Volumes = append(info.Volumes, server.BackupVolume{Method: server.MethodCopy, Copied: copied, Volume: v})
 	}
 

@@ -88,7 +88,7 @@ func (l *scheduleLab) expectProblems(want ...string) {
 
 // setVolumeLost adds or removes a volume whose node is absent, which makes backups incomplete.
 func (l *scheduleLab) setVolumeLost(isLost bool) {
-	v := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "lost"}, Spec: corev1.PersistentVolumeSpec{
+	v := &corev1.PersistentVolume{Name: "lost", Spec: corev1.PersistentVolumeSpec{
 		AccessModes:            []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
 		Capacity:               corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")},
 		NodeAffinity:           volume.NodeAffinity("absent"),

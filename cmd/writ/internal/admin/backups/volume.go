@@ -251,10 +251,9 @@ func (r *restorer) buildClaim(ctx context.Context, saved server.BackupVolume, na
 		return nil, nil, fmt.Errorf("%w; choose a node with --node", err)
 	}
 
-	v := &corev1.PersistentVolume{Spec: *saved.Volume.Spec.DeepCopy(), ObjectMeta: metav1.ObjectMeta{
+	v := &corev1.PersistentVolume{Spec: *saved.Volume.Spec.DeepCopy(),
 		Name:        restoredPrefix + uuid.NewV4().String(),
-		Annotations: map[string]string{volume.SourceAnnotation: r.formatSource(saved)},
-	}}
+		Annotations: map[string]string{volume.SourceAnnotation: r.formatSource(saved)}}
 	return v, linkClaim(v, node, name, saved.ClaimObject), nil
 }
 

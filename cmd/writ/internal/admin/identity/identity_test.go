@@ -17,7 +17,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/auth"
@@ -74,7 +73,7 @@ func register(t *testing.T, o Options) *Identity {
 	id := must(Open(t.Context(), o))
 	t.Cleanup(id.Client.Close)
 	id.interval = 10 * time.Millisecond
-	_, err := id.Client.Create(t.Context(), must(api.Encode(api.Node, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: id.Name}})))
+	_, err := id.Client.Create(t.Context(), must(api.Encode(api.Node, &corev1.Node{Name: id.Name})))
 	if !apierrors.IsAlreadyExists(err) {
 		check(err)
 	}
@@ -116,8 +115,8 @@ func TestNameIsBoundUntilNodeIsDeleted(t *testing.T) {
 func TestStoppedAgentKeepsNameOnlyWithStoredKey(t *testing.T) {
 	c := startCluster(t, server.Options{})
 	stopped := must(api.Encode(api.Node, &corev1.Node{
-		ObjectMeta: metav1.ObjectMeta{Name: "n1"},
-		Status:     corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionFalse}}},
+		Name:   "n1",
+		Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionFalse}}},
 	}))
 	temporary, stored := c.invite(time.Hour), c.invite(time.Hour)
 	temporary.Embedded = true

@@ -55,7 +55,7 @@ func createInvitation(ctx context.Context, c *client.Client, ttl time.Duration, 
 	server := cmp.Or(info.Server, c.URL())
 	join := setup.Join{Server: server, Token: token.Text(), ForServers: forServers}
 	return Invitation{
-		Info: jointoken.Info{ID: token.ID, Expires: expires, ForServers: forServers}, Token: token.Text(), Server: server,
+		ID: token.ID, Expires: expires, ForServers: forServers, Token: token.Text(), Server: server,
 		Command: join.FormatCommand(), Advice: join.FormatAdvice(),
 	}, nil
 }

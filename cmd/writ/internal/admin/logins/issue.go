@@ -145,7 +145,7 @@ func checkNamespaces(ctx context.Context, c *client.Client, names []string) erro
 // and issues, so people can renew their own Login.
 func storeLogin(ctx context.Context, c *client.Client, r Request, token auth.LoginToken) (object.Object, error) {
 	login := &api.Login{
-		ObjectMeta: metav1.ObjectMeta{Name: r.Name},
+		Name: r.Name,
 		Spec: api.LoginSpec{
 			Role:          r.Role,
 			Namespaces:    r.Namespaces,

@@ -31,7 +31,7 @@ func Prepare(ctx context.Context, source *project.Project, e project.Environment
 		for _, program := range e.Programs {
 			if d, ok := program.Bundle.Find(v.key); ok {
 				if v.Source = d.Origin.Field(v.Path()); v.Current != "" {
-					asked, questions = append(asked, v), append(questions, why.Question{Found: why.Found{Rendering: program, Document: d}, Path: v.Path()})
+					asked, questions = append(asked, v), append(questions, why.Question{Rendering: program, Document: d, Path: v.Path()})
 				}
 				break
 			}
@@ -68,7 +68,7 @@ func Prepare(ctx context.Context, source *project.Project, e project.Environment
 func (p *Patch) locateValue(v *Value, steps []why.Step) (found edit, ok bool) {
 	reason := "the value is computed, or comes from a library or the command line"
 	// The field's own position comes first, since the steps of a chart omit its values.
-	for _, step := range append([]why.Step{{Step: lang.Step{Effect: lang.Gives, Pos: v.Source}}}, steps...) {
+	for _, step := range append([]why.Step{{Effect: lang.Gives, Pos: v.Source}}, steps...) {
 		if step.Effect != lang.Gives || step.Pos.Line == 0 || lang.IsLibrary(step.Pos.File) {
 			continue
 		}

@@ -17,8 +17,8 @@ import (
 // prepareProject proposes 250m and 100Mi for each field that the workload web sets.
 func prepareProject(t *testing.T, dir string, environments ...string) (*Patch, []*Value) {
 	t.Helper()
-	c := project.Config{Path: dir, Mode: project.SkipChecks}
-	c.Environments = environments
+	c := project.Config{Path: dir, Mode: project.SkipChecks,
+		Environments: environments}
 	p := must(project.Open(c))
 	e := must(p.Load(t.Context())).Environments[0]
 	var values []*Value

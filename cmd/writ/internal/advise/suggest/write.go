@@ -91,7 +91,7 @@ func (s *session) write(ctx context.Context, report *undeclared.Report) error {
 		}
 	}
 	for _, a := range report.Skipped {
-		outcomes = append(outcomes, outcome{Entry: undeclared.Entry{Attempt: a}, Error: a.Fix})
+		outcomes = append(outcomes, outcome{Attempt: a, Error: a.Fix})
 	}
 
 	if len(outcomes) == 0 {

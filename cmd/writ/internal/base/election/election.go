@@ -201,7 +201,7 @@ func (e *Elector) releaseLease(ctx context.Context) error {
 func (e *Elector) readLease(ctx context.Context) (*coordinationv1.Lease, error) {
 	o, err := e.Client.Get(ctx, api.Lease.Key(e.Namespace, e.Name))
 	if apierrors.IsNotFound(err) {
-		return &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: e.Namespace, Name: e.Name}}, nil
+		return &coordinationv1.Lease{Namespace: e.Namespace, Name: e.Name}, nil
 	}
 	if err != nil {
 		return nil, err

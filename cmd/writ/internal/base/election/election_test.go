@@ -10,7 +10,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -30,7 +29,7 @@ func startRegistry(t *testing.T) api.Client {
 	}
 
 	client := r.As(registry.System)
-	namespace, err := api.Encode(api.Namespace, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "ops"}})
+	namespace, err := api.Encode(api.Namespace, &corev1.Namespace{Name: "ops"})
 	if err != nil {
 		t.Fatal(err)
 	}

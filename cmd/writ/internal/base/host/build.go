@@ -153,8 +153,7 @@ func BuildImages(ctx context.Context, ui *terminal.Printer, p *project.Project, 
 }
 
 func diagnoseBuild(i render.Image, err error) error {
-	var fixable *dockerfile.Error
-	if errors.As(err, &fixable) {
+	if fixable, ok := errors.AsType[*dockerfile.Error](err); ok {
 		return diag.List{{Code: "IMAGE", Pos: i.Pos, Message: "build image " + i.Name + ": " + fixable.Message, Hint: fixable.Hint}}
 	}
 	return diag.Errorf(i.Pos, "IMAGE", "%v", err)

@@ -5,8 +5,6 @@ import (
 	"path/filepath"
 	"testing"
 	"testing/fstest"
-
-	"github.com/writ-dev/writ/apply/git"
 )
 
 func TestCopyPackagesStaysInTrees(t *testing.T) {
@@ -24,7 +22,7 @@ func TestCopyPackagesStaysInTrees(t *testing.T) {
 			t.Fatal(err)
 		}
 		base := filepath.Join(top, "base")
-		c := checkout{Revision: git.Revision{WorkTree: filepath.Join(top, "work"), Root: base, Dir: base}}
+		c := checkout{WorkTree: filepath.Join(top, "work"), Root: base, Dir: base}
 		if err := c.copyPackages(""); err != nil {
 			t.Error(err)
 		}

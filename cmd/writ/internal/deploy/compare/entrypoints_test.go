@@ -42,8 +42,8 @@ func listBuildsOf(t *testing.T, entryPoint string, objects ...object.Object) []p
 		return nil
 	}
 
-	b := project.Build{EntryPoint: parseYAMLObject(t, entryPoint)}
-	b.Bundle = render.FromObjects(objects)
+	b := project.Build{EntryPoint: parseYAMLObject(t, entryPoint),
+		Bundle: render.FromObjects(objects)}
 	return []project.Build{b}
 }
 
@@ -72,8 +72,8 @@ func TestRemovedObjectIsDeletedOrOrphaned(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := &part{before: listBuildsOf(t, c.before, claim), after: listBuildsOf(t, c.after)}
-			risk := review.Risk{Category: review.Deletion}
-			risk.Key = claim.Key()
+			risk := review.Risk{Category: review.Deletion,
+				Key: claim.Key()}
 
 			p.adjustRisk(&risk)
 
@@ -104,8 +104,8 @@ func TestImmutableFieldNeedsForce(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			job := parseYAMLObject(t, "{apiVersion: batch/v1, kind: Job, metadata: {namespace: shop, name: a, annotations: {"+c.annotations+"}}}")
 			p := &part{after: listBuildsOf(t, c.entryPoint, job)}
-			risk := review.Risk{Category: review.Replacement, Field: ".spec.template"}
-			risk.Key = job.Key()
+			risk := review.Risk{Category: review.Replacement, Field: ".spec.template",
+				Key: job.Key()}
 
 			p.adjustRisk(&risk)
 

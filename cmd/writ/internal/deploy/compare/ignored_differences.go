@@ -166,9 +166,9 @@ func (c *comparison) describeIgnoredChange(environment string, b project.Build, 
 	}
 
 	return review.Risk{
-		Category: review.IgnoredChange,
-		Object:   review.Object{Environment: environment, Key: d.Object.Key(), Pos: c.next.relocate(d.Origin.Pos), Release: b.NameOwner()},
-		Text:     verb + field.written + ", which " + b.NameOwner() + " lists in ignoreDifferences",
-		Gate:     consequence,
+		Category:    review.IgnoredChange,
+		Environment: environment, Key: d.Object.Key(), Pos: c.next.relocate(d.Origin.Pos), Release: b.NameOwner(),
+		Text: verb + field.written + ", which " + b.NameOwner() + " lists in ignoreDifferences",
+		Gate: consequence,
 	}
 }

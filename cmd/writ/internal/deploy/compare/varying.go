@@ -67,7 +67,7 @@ func findVarying(b project.Build) (fields []review.Field) {
 		v, _ := lang.ParseJSON("", d.Object.JSON()) // it is canonical
 		for at, value := range v.All() {
 			if value.Text == encodedMask || slices.Contains(strings.Split(value.Text, "\n"), lang.Unknown) {
-				fields = append(fields, review.Field{Object: review.Object{Key: d.Object.Key(), Pos: d.Origin.Pos}, Path: at})
+				fields = append(fields, review.Field{Key: d.Object.Key(), Pos: d.Origin.Pos, Path: at})
 			}
 		}
 	}

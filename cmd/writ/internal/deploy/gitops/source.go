@@ -306,13 +306,14 @@ func PrintStatus(ctx context.Context, ui *terminal.Printer, c *client.Client, s 
 	line := func(name, format string, args ...any) {
 		fmt.Fprintf(ui.Out, "%s %s\n", terminal.Paint(ui.Color, terminal.Bold, fmt.Sprintf("%-9s", name)), indentLines(fmt.Sprintf(format, args...)))
 	}
-	from := s.Spec.Repo
+	var from strings.Builder
+	from.WriteString(s.Spec.Repo)
 	for _, part := range []string{s.Spec.Ref, s.Spec.Path, s.Spec.Environment} {
 		if part != "" && part != "." {
-			from += "  " + part
+			from.WriteString("  " + part)
 		}
 	}
-	line("source", "%s/%s  %s", s.Namespace, s.Name, from)
+	line("source", "%s/%s  %s", s.Namespace, s.Name, from.String())
 	if s.Status.AppliedRevision != "" {
 		line("applied", "%s  as release %s, %s", abbreviateCommit(s.Status.AppliedRevision), s.Status.Release, s.Status.AppliedAt.UTC().Format(time.DateTime))
 	}

@@ -42,7 +42,7 @@ func newTestLink(t *testing.T) *testLink {
 		}
 		t.Cleanup(func() { namespace.Close() })
 	}
-	must(t, netlink.LinkAdd(&netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "eth0"}, PeerName: "eth0", PeerNamespace: netlink.NsFd(l.far)}))
+	must(t, netlink.LinkAdd(&netlink.Veth{Name: "eth0", PeerName: "eth0", PeerNamespace: netlink.NsFd(l.far)}))
 
 	for i, namespace := range []netns.NsHandle{l.far, l.near} {
 		must(t, netns.Set(namespace))
@@ -57,7 +57,7 @@ func newTestLink(t *testing.T) *testLink {
 		must(t, netlink.LinkSetUp(link))
 
 		// Package net probes the loopback interface for IPv6.
-		must(t, netlink.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Name: "lo"}}))
+		must(t, netlink.LinkSetUp(&netlink.Device{Name: "lo"}))
 	}
 
 	var err error

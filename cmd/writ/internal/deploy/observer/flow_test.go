@@ -52,7 +52,7 @@ func TestTracker(t *testing.T) {
 	query := buildTuple(protocolUDP, "10.0.0.1:40000", "10.96.0.10:53")
 	forwardedQuery := buildTuple(protocolUDP, "10.0.0.1:40000", "10.0.0.3:53")
 	otherQuery := buildTuple(protocolUDP, "10.0.0.9:40001", "10.96.0.10:53")
-	answer := step{packet: packet{tuple: forwardedQuery.reverse(), kind: packetDatagram, payload: encodeAnswer(t, "example.com.")}}
+	answer := step{tuple: forwardedQuery.reverse(), kind: packetDatagram, payload: encodeAnswer(t, "example.com.")}
 
 	const direct, translated = "10.0.0.1:40000 > 10.96.0.1:80 > 10.96.0.1:80 ", "10.0.0.1:40000 > 10.96.0.1:80 > 10.0.0.2:8080 "
 	for _, c := range []struct {

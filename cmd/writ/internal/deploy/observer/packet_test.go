@@ -105,7 +105,7 @@ func FuzzParsePacket(f *testing.F) {
 func encodeAnswer(t testing.TB, names ...string) []byte {
 	t.Helper()
 	name := dnsmessage.MustNewName(names[0])
-	message := dnsmessage.Message{Header: dnsmessage.Header{Response: true}, Questions: []dnsmessage.Question{{Name: name, Type: dnsmessage.TypeA}}}
+	message := dnsmessage.Message{Response: true, Questions: []dnsmessage.Question{{Name: name, Type: dnsmessage.TypeA}}}
 	for _, alias := range names[1:] {
 		next := dnsmessage.MustNewName(alias)
 		message.Answers = append(message.Answers, dnsmessage.Resource{Header: dnsmessage.ResourceHeader{Name: name}, Body: &dnsmessage.CNAMEResource{CNAME: next}})

@@ -54,7 +54,7 @@ func (l *logStreams) followPod(ctx context.Context, step string, pod *corev1.Pod
 			prefix += "/" + c.Name
 		}
 		l.running.Go(func() {
-			r := inspect.LogRequest{Namespace: pod.Namespace, Target: pod.Name, LogOptions: client.LogOptions{Container: c.Name, Follow: true}}
+			r := inspect.LogRequest{Namespace: pod.Namespace, Target: pod.Name, Container: c.Name, Follow: true}
 			err := inspect.PrintLogs(ctx, &terminal.Printer{Out: lineWriter{l, prefix}, Err: io.Discard}, l.client, r)
 			if err != nil && ctx.Err() == nil {
 				l.output.Lock()

@@ -190,7 +190,7 @@ func (f *follower) buildWatcher(changed chan<- struct{}) (*controller.Controller
 	labelled := api.ListOptions{Namespace: f.Namespace, LabelSelector: api.LabelWorkflow + "=" + f.Name}
 	watches := []controller.Watch{{Kind: api.Pod, ListOptions: labelled}, {Kind: api.Job, ListOptions: labelled}}
 	if !f.Kubernetes {
-		watches[1] = controller.Watch{Kind: api.WorkflowKind, ListOptions: api.ListOptions{Namespace: f.Namespace, FieldSelector: "metadata.name=" + f.Name}}
+		watches[1] = controller.Watch{Kind: api.WorkflowKind, Namespace: f.Namespace, FieldSelector: "metadata.name=" + f.Name}
 	}
 	signal := func(context.Context, object.Key) (controller.Result, error) {
 		select {
@@ -199,7 +199,7 @@ func (f *follower) buildWatcher(changed chan<- struct{}) (*controller.Controller
 		}
 		return controller.Result{}, nil
 	}
-	return controller.New(controller.Options{Name: "run", Env: controller.Env{Client: f.client}, Watches: watches, Reconciler: controller.Func(signal)})
+	return controller.New(controller.Options{Name: "run", Client: f.client, Watches: watches, Reconciler: controller.Func(signal)})
 }
 
 // printProgress prints what has changed, and follows the logs of new containers.

@@ -74,8 +74,8 @@ type rewriter struct {
 func Rewrite(w io.Writer, input io.Reader, format string) (Summary, error) {
 	isMySQL := format == api.FormatMySQL
 	r := &rewriter{
-		scanner: scanner{input: bufio.NewReaderSize(input, bufferSize), isMySQL: isMySQL, hasEscapes: isMySQL, delimiter: []byte(";")},
-		Summary: Summary{Omitted: map[string]int{}},
+		input: bufio.NewReaderSize(input, bufferSize), isMySQL: isMySQL, hasEscapes: isMySQL, delimiter: []byte(";"),
+		Omitted: map[string]int{},
 		format:  format,
 	}
 

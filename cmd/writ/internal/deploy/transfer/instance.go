@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/writ-dev/writ/cluster/access"
@@ -159,7 +158,7 @@ func buildDependency(declared *access.Declaration, job string) *api.Dependency {
 	}
 
 	return &api.Dependency{
-		ObjectMeta: metav1.ObjectMeta{Namespace: declared.Namespace, Name: job},
+		Namespace: declared.Namespace, Name: job,
 		Spec: api.DependencySpec{
 			Consumer: api.WorkloadReference{Kind: api.Job.Kind, Name: job}, Target: target, DeletionPolicy: policy,
 			BindingName: "instance", Env: &map[string]string{"WRIT_URI": "uri"},

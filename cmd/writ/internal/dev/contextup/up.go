@@ -15,7 +15,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/gctuning"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
@@ -82,7 +81,7 @@ func Up(ctx context.Context, f deploy.Connector, config project.Config, o Option
 		return err
 	}
 
-	s := &session{Loop: devloop.Loop{UI: f.UI, Config: config, Survivor: "application"}, options: o, connector: f}
+	s := &session{UI: f.UI, Config: config, Survivor: "application", options: o, connector: f}
 	s.Apply = s.applySave
 	s.Idle = func(ctx context.Context) { s.monitor.Follow(ctx, s.UI) }
 	if err := s.inspectCluster(ctx); err != nil {
@@ -217,7 +216,7 @@ func (s *session) unpinEnvironment(p *project.Project) {
 // buildOptions asks for nothing and deletes no data, since nobody confirms the plans.
 func (s *session) buildOptions() deploy.Options {
 	return deploy.Options{
-		Options: apply.Options{ForceFields: []string{"all"}, KeepData: true, Waiver: deploy.DevelopmentWaiver},
+		ForceFields: []string{"all"}, KeepData: true, Waiver: deploy.DevelopmentWaiver,
 		Timeout: s.options.Timeout, Yes: true, Accept: s.options.Accept,
 		FailsOnCrashLoop: s.options.Command != nil,
 	}

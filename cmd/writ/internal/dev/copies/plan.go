@@ -142,7 +142,7 @@ func (c *Copy) prepareBundle(ctx context.Context, o apply.Options, createsNamesp
 		return nil, err
 	}
 	if createsNamespace {
-		namespace, err := api.Encode(api.Namespace, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: c.Namespace, Labels: c.holderLabels}})
+		namespace, err := api.Encode(api.Namespace, &corev1.Namespace{Name: c.Namespace, Labels: c.holderLabels})
 		if err != nil {
 			return nil, err
 		}

@@ -109,7 +109,7 @@ func (s *session) addMountedBindings(ctx context.Context, result *settings, cont
 
 func listSecretSources(v corev1.Volume) (sources []corev1.SecretProjection) {
 	if v.Secret != nil {
-		return []corev1.SecretProjection{{LocalObjectReference: corev1.LocalObjectReference{Name: v.Secret.SecretName}, Items: v.Secret.Items}}
+		return []corev1.SecretProjection{{Name: v.Secret.SecretName, Items: v.Secret.Items}}
 	}
 	if v.Projected == nil {
 		return nil

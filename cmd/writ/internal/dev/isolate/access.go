@@ -148,8 +148,8 @@ func (x *deriver) requireService(it *item, path, namespace, name string) bool {
 
 func (x *deriver) addAlias(cause *item, namespace, name string) {
 	o, err := api.Encode(api.Service, &corev1.Service{
-		ObjectMeta: metav1.ObjectMeta{Namespace: x.Namespace, Name: name, Labels: map[string]string{Label: x.Name}},
-		Spec:       corev1.ServiceSpec{Type: corev1.ServiceTypeExternalName, ExternalName: name + "." + namespace + ".svc.cluster.local"},
+		Namespace: x.Namespace, Name: name, Labels: map[string]string{Label: x.Name},
+		Spec: corev1.ServiceSpec{Type: corev1.ServiceTypeExternalName, ExternalName: name + "." + namespace + ".svc.cluster.local"},
 	})
 	if err != nil {
 		x.reject(cause, ".spec.target", err.Error(), "")

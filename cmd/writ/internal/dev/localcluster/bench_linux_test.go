@@ -49,7 +49,7 @@ func benchCluster(b *testing.B) (*cluster, string) {
 	start := time.Now()
 	ctx, fail := context.WithCancelCause(b.Context())
 	defer fail(nil)
-	l, err := startCluster(ctx, fail, run, Options{Listen: "127.0.0.1:0", AgentOptions: AgentOptions{ImageDir: filepath.Join(dir, "images"), Logger: slog.New(slog.DiscardHandler)}})
+	l, err := startCluster(ctx, fail, run, Options{Listen: "127.0.0.1:0", ImageDir: filepath.Join(dir, "images"), Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		b.Fatal(err)
 	}

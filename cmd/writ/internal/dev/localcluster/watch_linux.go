@@ -27,7 +27,7 @@ type watcher struct {
 }
 
 func newWatcher(out *terminal.Printer, config project.Config, o Options) *watcher {
-	w := &watcher{Loop: devloop.Loop{UI: out, Config: config, DataDir: o.Data, Survivor: "application"}, options: o}
+	w := &watcher{UI: out, Config: config, DataDir: o.Data, Survivor: "application", options: o}
 	if o.restriction != nil {
 		w.Survivor = "control plane"
 	}

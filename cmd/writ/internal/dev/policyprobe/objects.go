@@ -64,8 +64,8 @@ func (p *probe) buildClientPolicy() *networkingv1.NetworkPolicy {
 func (p *probe) buildServerPod() *corev1.Pod {
 	pod := p.buildPod(p.serverName, buildCommand(serverScript, listPortArgs()...))
 	pod.Spec.Volumes = []corev1.Volume{{
-		Name:         "www",
-		VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}},
+		Name:     "www",
+		EmptyDir: &corev1.EmptyDirVolumeSource{},
 	}}
 
 	container := &pod.Spec.Containers[0]
@@ -74,9 +74,7 @@ func (p *probe) buildServerPod() *corev1.Pod {
 
 	// An exec probe stays inside the pod, where no policy applies.
 	container.ReadinessProbe = &corev1.Probe{
-		ProbeHandler: corev1.ProbeHandler{
-			Exec: &corev1.ExecAction{Command: buildCommand(readinessScript, listPortArgs()...)},
-		},
+		Exec:           &corev1.ExecAction{Command: buildCommand(readinessScript, listPortArgs()...)},
 		PeriodSeconds:  1,
 		TimeoutSeconds: 10,
 	}

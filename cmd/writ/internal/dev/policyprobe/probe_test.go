@@ -80,8 +80,8 @@ func (f *fakeCluster) List(_ context.Context, kind api.Kind, _ api.ListOptions) 
 	}
 
 	other, err := api.Encode(api.NetworkPolicy, &networkingv1.NetworkPolicy{
-		ObjectMeta: metav1.ObjectMeta{Name: "other", Namespace: "shop"},
-		Spec:       networkingv1.NetworkPolicySpec{PodSelector: *f.otherPolicy, Ingress: f.otherRules},
+		Name: "other", Namespace: "shop",
+		Spec: networkingv1.NetworkPolicySpec{PodSelector: *f.otherPolicy, Ingress: f.otherRules},
 	})
 	list.Items = append(list.Items, other)
 	return list, err

@@ -114,7 +114,7 @@ func (s *server) handle(ctx context.Context, encoded []byte) bool {
 	}
 	if err != nil {
 		// The format would read braces as variables.
-		message = &dap.ErrorResponse{Response: dap.Response{Message: err.Error()}, Body: dap.ErrorResponseBody{Error: &dap.ErrorMessage{
+		message = &dap.ErrorResponse{Message: err.Error(), Body: dap.ErrorResponseBody{Error: &dap.ErrorMessage{
 			Format: "{message}", Variables: map[string]string{"message": err.Error()}, ShowUser: header.Command == "launch",
 		}}}
 	}

@@ -36,7 +36,7 @@ func (s *server) ask(ctx context.Context, uri protocol.DocumentUri, at protocol.
 	if text == nil {
 		return nil
 	}
-	q := &question{Cursor: workspace.Cursor{File: file, Text: text, Offset: findOffset(text, at)}, converter: s.newConverter(buffers)}
+	q := &question{File: file, Text: text, Offset: findOffset(text, at), converter: s.newConverter(buffers)}
 	for _, x := range sessions {
 		if q.snapshot = x.await(ctx, limit); q.snapshot != nil && q.snapshot.HasPrograms(file) {
 			break

@@ -94,7 +94,7 @@ func (s *Snapshot) findWritten(c Cursor, p why.Rendering, start, end int) (found
 			// What the library writes has the position of the app, which may lack braces too.
 			isFromLibrary := isCUE && v.Pos == d.Origin.Pos && locate(v.Pos) == start
 			if isWritten && !isFromLibrary {
-				found = append(found, identifyField(why.Question{Found: why.Found{Rendering: p, Document: d}, Path: path}))
+				found = append(found, identifyField(why.Question{Rendering: p, Document: d, Path: path}))
 				return
 			}
 			for _, f := range v.Fields {
@@ -157,7 +157,7 @@ func (s *Snapshot) describeFields(ctx context.Context, programs []why.Rendering,
 
 func findQuestion(p why.Rendering, f fieldID) (why.Question, bool) {
 	for _, d := range p.Bundle.Documents {
-		q := why.Question{Found: why.Found{Rendering: p, Document: d}, Path: f.path}
+		q := why.Question{Rendering: p, Document: d, Path: f.path}
 		if identifyField(q) == f {
 			_, _, err := q.Locate()
 			return q, err == nil

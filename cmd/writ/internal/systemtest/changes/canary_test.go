@@ -81,7 +81,7 @@ func TestStoppedCanaryKeepsAccessUntilItsPodsEnd(t *testing.T) {
 						time.AfterFunc(10*time.Second, interrupt)
 					}
 
-					err := s.deploy(applying, s.client, &attempt{Commit: Commit{Project: second}})
+					err := s.deploy(applying, s.client, &attempt{Project: second})
 					if !strings.Contains(formatError(err), test.message) {
 						t.Errorf("got the error %s, want %q in it", formatError(err), test.message)
 					}

@@ -59,7 +59,7 @@ func (e *editor) addInstance(a *App) bool {
 
 	if e.isLikely(4) {
 		e.serial++
-		a.Instance = Instance{Server: Server{ID: e.serial}, IsBound: !e.isLikely(3)}
+		a.Instance = Instance{ID: e.serial, IsBound: !e.isLikely(3)}
 	} else {
 		a.Instance = e.buildInstanceWithData()
 	}

@@ -115,7 +115,7 @@ func (r *Round) resumeStream(ctx context.Context, c *client.Client, kind api.Kin
 			if !open {
 				return nil
 			}
-			got := event{change: e.Type, version: version{revision: e.Revision}}
+			got := event{change: e.Type, revision: e.Revision}
 			if e.Type != api.Bookmark {
 				got.key, got.version = r.parseObject(e.Object)
 				r.countOne("event")

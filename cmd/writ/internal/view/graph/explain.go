@@ -57,11 +57,12 @@ func (m *Model) explain(from Node, to target) *Graph {
 	default:
 		a.add(Denied, "%s declares no Dependency that leads to %s", from.ID, to.ID)
 		if path := m.findPath(from, to.Node); len(path) > 0 {
-			chain := from.ID
+			var chain strings.Builder
+			chain.WriteString(from.ID)
 			for _, e := range path {
-				chain += " → " + e.To
+				chain.WriteString(" → " + e.To)
 			}
-			a.add(Denied, "access is not transitive: %s does not let %s reach %s", chain, from.Name, to.Name)
+			a.add(Denied, "access is not transitive: %s does not let %s reach %s", chain.String(), from.Name, to.Name)
 			edges = append(edges, path...)
 		}
 	}

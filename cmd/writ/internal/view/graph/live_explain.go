@@ -146,8 +146,8 @@ func (m *Model) explainEgress(a *Answer, from Node, to target, isReadable bool) 
 }
 
 func (m *Model) evaluateEgress(from Node, to target) Verdict {
-	r := liveaccess.Record{Namespace: from.Namespace}
-	r.Workload = api.WorkloadReference{Kind: from.Kind, Name: from.Name}
+	r := liveaccess.Record{Namespace: from.Namespace,
+		Workload: api.WorkloadReference{Kind: from.Kind, Name: from.Name}}
 	consumer := access.FindWorkloadKey(from.Namespace, r.Workload)
 	if _, isLimited := m.live.Policies.IsIsolated(consumer); !isLimited {
 		return Allowed

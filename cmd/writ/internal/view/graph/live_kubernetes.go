@@ -9,7 +9,6 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/duration"
 
-	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
@@ -28,7 +27,7 @@ func ReadLiveKubernetes(ctx context.Context, c *client.Client, home string) (*Mo
 	m := &Model{
 		live:    s,
 		cluster: &snapshot{objects: objects},
-		kube:    &compilation{KubernetesAccess: apply.KubernetesAccess{Policies: s.Policies}},
+		kube:    &compilation{Policies: s.Policies},
 		notes:   slices.Clone(s.Notes),
 	}
 	m.build(objects)

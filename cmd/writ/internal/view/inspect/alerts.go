@@ -27,7 +27,7 @@ func PrintAlerts(w io.Writer, alerts []api.Alert, withNamespaces bool, now time.
 		fmt.Fprintln(table, strings.Join(cells, "\t"))
 	}
 	printRow("NAMESPACE", "ALERT", "WORKLOAD", "STATE", "SEVERITY", "AGE", "SOURCE", "SUMMARY")
-	var causes string
+	var causes strings.Builder
 	for i, a := range alerts {
 		age := "unknown"
 		if !a.ActiveAt.IsZero() {
@@ -38,11 +38,11 @@ func PrintAlerts(w io.Writer, alerts []api.Alert, withNamespaces bool, now time.
 			continue
 		}
 		for _, dependency := range a.FailingDependencies {
-			causes += fmt.Sprintf("\n%s/%s has the failing dependency %s", a.Namespace, a.Workload, dependency)
+			causes.WriteString(fmt.Sprintf("\n%s/%s has the failing dependency %s", a.Namespace, a.Workload, dependency))
 		}
 	}
-	if causes != "" {
-		fmt.Fprintln(table, causes)
+	if causes.String() != "" {
+		fmt.Fprintln(table, causes.String())
 	}
 	return table.Flush()
 }

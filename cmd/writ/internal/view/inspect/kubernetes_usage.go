@@ -39,11 +39,11 @@ func ListObservedAccess(s *liveaccess.State) ([]ObservedAccess, []string) {
 
 		for target, connections := range byTarget {
 			use := s.MeasureUse(d, connections)
-			row := ObservedAccess{State: use.State, Coverage: s.FindCoverage(d.Namespace)}
-			row.AccessCount = api.AccessCount{
-				Namespace: d.Namespace, Consumer: d.Consumer, Target: target, Declared: true,
-				External: connections[0].External != "", Connections: uint64(max(0, use.Answered)),
-			}
+			row := ObservedAccess{State: use.State, Coverage: s.FindCoverage(d.Namespace),
+				AccessCount: api.AccessCount{
+					Namespace: d.Namespace, Consumer: d.Consumer, Target: target, Declared: true,
+					External: connections[0].External != "", Connections: uint64(max(0, use.Answered)),
+				}}
 			row.Verdict, row.Reason = liveaccess.SummarizeVerdicts(connections)
 			rows[d.Namespace+" "+d.Consumer+" "+target] = row
 		}
@@ -126,7 +126,7 @@ func BuildObservedUsage(s *liveaccess.State) Usage {
 		use := s.MeasureUse(d, d.Connections)
 		u.Dependencies = append(u.Dependencies, DependencyUsage{
 			Namespace: d.Namespace, Name: d.Name, Chain: []string{d.Namespace + "/" + d.Consumer}, Target: formatTargets(d),
-			State: use.State, Since: use.Since, Traffic: api.Traffic{Connections: uint64(max(0, use.Answered)), LastUsed: use.Last},
+			State: use.State, Since: use.Since, Connections: uint64(max(0, use.Answered)), LastUsed: use.Last,
 		})
 	}
 	return u

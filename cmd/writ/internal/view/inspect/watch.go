@@ -28,7 +28,7 @@ func (p Printer) Watch(ctx context.Context, c *client.Client, q Query) error {
 	if len(q.Kinds) > 1 || len(q.Names) > 1 {
 		return terminal.UsageError("--watch takes one kind and at most one name")
 	}
-	w := watcher{tableWriter: tableWriter{Printer: p, query: q, kind: q.Kinds[0]}, client: c}
+	w := watcher{Printer: p, query: q, kind: q.Kinds[0], client: c}
 	w.options = api.ListOptions{Namespace: scopeNamespace(w.kind, q.Namespace), LabelSelector: q.Selector, FewBookmarks: true, ReportFailure: true}
 	if len(q.Names) == 1 {
 		if _, err := q.GetObjects(ctx, c); err != nil {

@@ -210,9 +210,8 @@ func (d Dependency) Rebuild() (object.Object, error) {
 		return object.Object{}, err
 	}
 
-	rebuilt := &api.Dependency{ObjectMeta: metav1.ObjectMeta{
-		Namespace: d.Namespace, Name: d.Name, Labels: policy.Labels, CreationTimestamp: policy.CreationTimestamp,
-	}}
+	rebuilt := &api.Dependency{
+		Namespace: d.Namespace, Name: d.Name, Labels: policy.Labels, CreationTimestamp: policy.CreationTimestamp}
 	rebuilt.Spec.Consumer.Kind, rebuilt.Spec.Consumer.Name, _ = strings.Cut(d.Consumer, "/")
 	rebuilt.Spec.Target = d.rebuildTarget()
 

@@ -43,7 +43,7 @@ func FuzzParseTarget(f *testing.F) {
 		if err != nil || parsed.port == 0 {
 			return
 		}
-		s := Suggestion{Attempt: Attempt{Namespace: "shop", Consumer: "Deployment/web"}, target: parsed, name: parsed.proposeName()}
+		s := Suggestion{Namespace: "shop", Consumer: "Deployment/web", target: parsed, name: parsed.proposeName()}
 		source := Format([]Suggestion{s}, YAML)
 		var d api.Dependency
 		if err := yaml.UnmarshalStrict([]byte(source), &d); err != nil || len(validation.IsDNS1123Label(s.name)) > 0 {
