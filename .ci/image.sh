@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds the sync controller's image from a writ binary and this machine's Debian
 # package sources. It contacts no registry, installs nothing and needs no root.
-# The archive is in the format of 'docker save'. helm, kustomize and sops come from the
+# The archive is in the format of 'docker save'. helm and sops come from the
 # directory IMAGE_TOOLS, or else from conda-forge through micromamba. SOPS names another sops.
 # Each NOTICE file is copied to /usr/share/doc/writ.
 #
@@ -21,13 +21,13 @@ fail() {
 	exit 1
 }
 if [[ -z $tools ]]; then
-	command -v micromamba >/dev/null || fail "the image needs helm, kustomize and sops: install micromamba, or set IMAGE_TOOLS to a directory that has them"
-	micromamba create -y -q -p "$work/tools" --override-channels -c conda-forge kubernetes-helm kustomize go-sops
+	command -v micromamba >/dev/null || fail "the image needs helm and sops: install micromamba, or set IMAGE_TOOLS to a directory that has them"
+	micromamba create -y -q -p "$work/tools" --override-channels -c conda-forge kubernetes-helm go-sops
 	tools=$work/tools/bin
 fi
-programs=("$tools/helm" "$tools/kustomize" "${sops:-$tools/sops}")
+programs=("$tools/helm" "${sops:-$tools/sops}")
 for program in "${programs[@]}"; do
-	[[ -f $program && -x $program ]] || fail "$program is missing: put helm, kustomize and sops in IMAGE_TOOLS, or unset it to get them from conda-forge"
+	[[ -f $program && -x $program ]] || fail "$program is missing: put helm and sops in IMAGE_TOOLS, or unset it to get them from conda-forge"
 	# The image has no interpreter for a wrapper, and no libraries for another architecture.
 	cmp -s -n 5 "$program" /bin/sh && cmp -s -i 18 -n 2 "$program" /bin/sh || fail "$program is not a Linux binary for this architecture: use the program itself, not a wrapper"
 done
@@ -63,7 +63,7 @@ They are unmodified, and 'apt-get source PACKAGE=VERSION' downloads their source
 The source code of sops is at https://github.com/getsops/sops.
 EOF
 # conda records where it unpacked a package, with the licenses of all that it links.
-for tool in helm:kubernetes-helm kustomize:kustomize sops:go-sops; do
+for tool in helm:kubernetes-helm sops:go-sops; do
 	unpacked=$(sed -n 's/.*"extracted_package_dir": "\(.*\)".*/\1/p' "$tools/../conda-meta/${tool#*:}"-[0-9]*.json 2>/dev/null) || true
 	if [[ -d $unpacked/info/licenses ]]; then
 		cp -r --no-preserve=mode "$unpacked/info/licenses" "root/usr/share/doc/${tool%:*}"

@@ -21,7 +21,7 @@ for name in $(go version -m "$work/archive/writ" | awk '$1 == "dep" {print $2 "@
 done
 for image in "$dist"/writ-*.image.tar; do
 	[ -e "$image" ] || continue # dist.sh has said why
-	tar -xOf "$image" layer.tar.gz | tar -xz -C "$work" ./usr/share/doc/{writ,git,helm,kustomize,sops} ./usr/share/common-licenses/GPL-2
+	tar -xOf "$image" layer.tar.gz | tar -xz -C "$work" ./usr/share/doc/{writ,git,helm,sops} ./usr/share/common-licenses/GPL-2
 	cmp "$work/usr/share/doc/writ/THIRD_PARTY_NOTICES" "$notices"
 done
 

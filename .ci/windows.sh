@@ -26,7 +26,7 @@ build_tree() {
 }
 
 # The empty environment drops Linux paths such as WRIT_BIN. It also drops CI, so that
-# tests skip when they need git, helm or kustomize.
+# tests skip when they need git or helm.
 run_in_tree() {
 	env -i WRIT_SUITES=quick,slow HOME=/root LC_ALL=C.UTF-8 WINEDEBUG=-all WINEDLLOVERRIDES='mscoree=;mshtml=' \
 		unshare --root="$tree" --wd="$PWD" "$@"

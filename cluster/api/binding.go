@@ -57,7 +57,7 @@ const (
 // holds no secrets. It is namespaced and written only by the control plane.
 type Binding struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitzero"`
+	metav1.ObjectMeta `json:"metadata"`
 	// Spec identifies the instance and the state of the consumer's credentials.
 	Spec BindingSpec `json:"spec"`
 }

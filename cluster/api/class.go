@@ -39,7 +39,7 @@ const (
 // create Dependencies can use it.
 type ServiceClass struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitzero"`
+	metav1.ObjectMeta `json:"metadata"`
 	// Spec defines how instances are provisioned and what their consumers receive.
 	Spec ServiceClassSpec `json:"spec"`
 }
@@ -94,7 +94,7 @@ type BindingTemplate struct {
 // cluster-scoped and written by an administrator.
 type Blueprint struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitzero"`
+	metav1.ObjectMeta `json:"metadata"`
 	// Spec holds the object templates.
 	Spec BlueprintSpec `json:"spec"`
 }

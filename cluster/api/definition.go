@@ -26,7 +26,7 @@ var Definition = Kind{
 // written. It is cluster-scoped and written by an administrator.
 type CustomResourceDefinition struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitzero"`
+	metav1.ObjectMeta `json:"metadata"`
 	// Spec describes the custom resource.
 	Spec DefinitionSpec `json:"spec"`
 	// Status is the observed state. The API server writes it.

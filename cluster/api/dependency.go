@@ -13,7 +13,7 @@ import (
 // status.
 type Dependency struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitzero"`
+	metav1.ObjectMeta `json:"metadata"`
 	// Spec declares the consumer and its target.
 	Spec DependencySpec `json:"spec"`
 	// Status is the observed state. The control plane writes it.

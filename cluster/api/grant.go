@@ -13,7 +13,7 @@ import (
 // only by the control plane.
 type Grant struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitzero"`
+	metav1.ObjectMeta `json:"metadata"`
 	// Spec holds the resolved network rules.
 	Spec GrantSpec `json:"spec"`
 }

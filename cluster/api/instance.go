@@ -28,7 +28,7 @@ const (
 // After its deletion, the instance runs until its last Dependency is gone.
 type ServiceInstance struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitzero"`
+	metav1.ObjectMeta `json:"metadata"`
 	// Spec declares the class, the version and the parameters.
 	Spec ServiceInstanceSpec `json:"spec"`
 	// Status is the observed state. The control plane writes it.

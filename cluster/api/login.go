@@ -25,7 +25,7 @@ const (
 // person's user name is login:NAME. Deleting a Login revokes it.
 type Login struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitzero"`
+	metav1.ObjectMeta `json:"metadata"`
 	// Spec holds the rights and identifies the credential. Any change of it requires a
 	// new tokenHash.
 	Spec LoginSpec `json:"spec"`

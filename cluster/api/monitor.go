@@ -16,7 +16,7 @@ import (
 // alert of a given name.
 type Monitor struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitzero"`
+	metav1.ObjectMeta `json:"metadata"`
 	// Spec names the workload, its endpoints and its alerts.
 	Spec MonitorSpec `json:"spec"`
 }

@@ -31,7 +31,7 @@ const (
 // It has the name of the node, and only that node's observer writes it.
 type Observation struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitzero"`
+	metav1.ObjectMeta `json:"metadata"`
 
 	// Coverage says for which time the records are evidence.
 	Coverage ObservationCoverage `json:"coverage"`

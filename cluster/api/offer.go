@@ -25,7 +25,7 @@ const (
 // provides the Service writes it, or the control plane provisions it from a Blueprint.
 type Offer struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitzero"`
+	metav1.ObjectMeta `json:"metadata"`
 	// Spec declares the workload behind the Service and who may use it.
 	Spec OfferSpec `json:"spec"`
 	// Status is the observed state. The control plane writes it.

@@ -15,7 +15,7 @@ import (
 // The writ command and Git sync write it on behalf of the user who applies.
 type Release struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitzero"`
+	metav1.ObjectMeta `json:"metadata"`
 	// Spec records the latest apply and the objects that the release owns.
 	Spec ReleaseSpec `json:"spec"`
 }
@@ -145,7 +145,7 @@ func (s PlanSummary) String() string {
 // are deleted.
 type ReleaseRevision struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitzero"`
+	metav1.ObjectMeta `json:"metadata"`
 	// Spec records the apply. It is immutable.
 	Spec ReleaseRevisionSpec `json:"spec"`
 }

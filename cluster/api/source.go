@@ -54,7 +54,7 @@ const (
 // and the sync controller writes its status.
 type Source struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitzero"`
+	metav1.ObjectMeta `json:"metadata"`
 	// Spec defines what to sync and how.
 	Spec SourceSpec `json:"spec"`
 	// Status is the observed state. The sync controller writes it.

@@ -9,7 +9,7 @@ import (
 // namespaced. Users write it, and the control plane writes its status.
 type Workflow struct {
 	metav1.TypeMeta   `json:",inline"`
-	metav1.ObjectMeta `json:"metadata,omitzero"`
+	metav1.ObjectMeta `json:"metadata"`
 	// Spec defines the steps, the parameters and the schedule.
 	Spec WorkflowSpec `json:"spec"`
 	// Status records the runs. Only the control plane writes it.

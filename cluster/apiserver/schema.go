@@ -140,7 +140,7 @@ func (s *schemas) fields(t reflect.Type, props node) (required []string) {
 			name = f.Name
 		}
 		props[name] = s.property(f, docs[name])
-		if !strings.Contains(options, "omitempty") && !strings.Contains(options, "omitzero") && f.Type.Kind() != reflect.Pointer {
+		if !strings.Contains(options, "omitempty") && !strings.Contains(options, "omitzero") && f.Type.Kind() != reflect.Pointer && name != "metadata" {
 			required = append(required, name)
 		}
 	}

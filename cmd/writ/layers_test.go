@@ -32,7 +32,7 @@ const libraries = "lang stdlib model client storage control-plane server render 
 
 // layers lists the groups from the bottom up. Changing a rule is a design decision, not a build fix.
 var layers = []group{
-	{name: "leaves", folders: "internal/capped internal/pathexpr internal/recent internal/shellword internal/spelling internal/atomicfile internal/diskspace internal/sleep"},
+	{name: "leaves", folders: "internal/capped internal/pathexpr internal/phrase internal/recent internal/shellword internal/spelling internal/atomicfile internal/diskspace internal/sleep"},
 	{name: "test-environment", folders: "internal/testenv internal/hostcheck internal/gittest"},
 	{name: "examples", folders: "examples", isSeparated: true},
 	{name: "lang", folders: "lang internal/confine"},
@@ -55,7 +55,7 @@ var layers = []group{
 	{name: "render", folders: "render internal/locate internal/watch", mayImport: "lang stdlib model"},
 	{name: "document-rules", mayImport: "lang model render", isPure: true, folders: "cmd/writ/internal/dev/isolate " + listFolders("apply", `
 		converge diagram secret internal/cutoff internal/display internal/facts internal/holding internal/hook
-		internal/lower internal/need internal/promoperator internal/protect internal/risk internal/order internal/serving internal/webhook internal/workload`)},
+		internal/lower internal/need internal/promoperator internal/protect internal/risk internal/order internal/webhook internal/workload`)},
 	{name: "apply", folders: "apply", mayImport: "lang model client render document-rules"},
 	{name: "nodeagent", folders: "nodeagent internal/stream", mayImport: "test-environment model client"},
 

@@ -1,5 +1,5 @@
 // Package confine has the kernel confine the programs that Writ runs on a project's
-// files: helm, kustomize and sops.
+// files: helm and sops.
 //
 // A confined program can use its working directory, and read what it needs to start.
 // It can open no other file. That takes Landlock, which Linux has since 5.13. The

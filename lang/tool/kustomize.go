@@ -67,7 +67,7 @@ type Kustomization struct {
 	Charts    Chart
 }
 
-// Build runs kustomize build. Fields have the positions of their sources.
+// Build builds a kustomization. Fields have the positions of their sources.
 func (k Kustomization) Build(ctx context.Context, r *lang.Reader) ([]lang.Value, error) {
 	b := k.newBuilder(newMemoryWorkspace(r))
 	output, err := b.buildDir(ctx, k.Dir)
@@ -214,7 +214,7 @@ const messagePrefix = "kustomize: "
 // generatorInput matches the errors in which kustomize quotes the values of a Secret.
 var generatorInput = regexp.MustCompile(`(?s)loading KV pairs: (literal sources|env source files.*invalid utf8 bytes).*`)
 
-// runBuild runs kustomize on a directory of the workspace.
+// runBuild builds a directory of the workspace.
 func (b *builder) runBuild(dir string, pos diag.Position) ([]printed, error) {
 	o := b.request.Overrides
 	out, err := kustomizeRun{files: b.memory, dir: dir, isUnrestricted: o != nil && (o.IsFlux || o.IsUnrestricted), hasOwnSchema: b.hasOwnSchema}.build()

@@ -85,7 +85,7 @@ var kustomizeFields = fieldTable{
 	"patches":                   passedOn,
 	"replicas":                  fieldTable{"count": followed, "name": followed},
 
-	"version": reported("the kustomize in PATH builds it, with the default build options"),
+	"version": reported("Writ's own kustomize builds it, with the default build options"),
 }
 
 var applicationSetFields = fieldTable{

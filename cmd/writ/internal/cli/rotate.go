@@ -3,7 +3,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/writ-dev/writ/cmd/writ/internal/deploy/rotation"
+	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
 )
 
 func (a *app) rotateCmd() *cobra.Command {
@@ -27,14 +27,14 @@ ends in /now, a consumer with a canary needs --skip-canaries.`,
 				return err
 			}
 			defer c.Close()
-			b, err := rotation.Rotate(cmd.Context(), c, namespace, args[0], now)
+			b, err := deploy.Rotate(cmd.Context(), c, namespace, args[0], now)
 			if err != nil {
 				return err
 			}
 
 			if now {
 				a.ui.Step("note", "the old credentials are revoked within 10 seconds, and new connections may fail until the pods have the new credentials")
-				if warning := rotation.DescribeStrandedPods(cmd.Context(), c, namespace, args[0]); warning != "" {
+				if warning := deploy.DescribeStrandedPods(cmd.Context(), c, namespace, args[0]); warning != "" {
 					a.ui.Step("warning", "%s", warning)
 				}
 			}

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
-	"github.com/writ-dev/writ/cmd/writ/internal/source/clustercrds"
+	"github.com/writ-dev/writ/cmd/writ/internal/source/fetch"
 	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render/check"
@@ -67,7 +67,7 @@ func (a *app) saveCRDs(ctx context.Context, dir string) error {
 		return err
 	}
 	defer c.Close()
-	w, err := clustercrds.Save(ctx, c.Direct, dir)
+	w, err := fetch.SaveCRDs(ctx, c.Direct, dir)
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ Kubernetes 1.30 or later, as the release writ-sync. Writ's own cluster has sync 
 
 'make dist' builds the controller's image. Push it to a registry and pass it with --image.
 
-The image has git, ssh, gpg, helm, kustomize and sops. The last three come from
+The image has git, ssh, gpg, helm and sops. The last two come from
 conda-forge, or from the directory $IMAGE_TOOLS, and need nodes that permit Landlock. Each
 pod is limited to 2 GiB. The Service writ-sync serves /healthz, /readyz, /metrics and
 /hooks/ on port 80.

@@ -24,7 +24,7 @@ const (
 
 // Restrictions are what the administrator imposes on every Source.
 type Restrictions struct {
-	// AllowUnconfined runs helm, kustomize and sops even if they cannot be confined.
+	// AllowUnconfined runs helm and sops even if they cannot be confined.
 	AllowUnconfined bool
 	// MaxLimits cap the limits in writ.yaml. A zero field means its default.
 	MaxLimits render.Limits

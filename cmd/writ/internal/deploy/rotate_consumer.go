@@ -1,4 +1,4 @@
-package rotation
+package deploy
 
 import (
 	"context"
@@ -34,14 +34,14 @@ func DescribeStrandedPods(ctx context.Context, c api.Client, namespace, name str
 		return unknown + err.Error()
 	}
 
-	if remedy := findRemedy(consumer); remedy != "" {
+	if remedy := findRestartRemedy(consumer); remedy != "" {
 		return fmt.Sprintf("the running pods of %s are not restarted, and can no longer log in; %s", consumer.Key(), remedy)
 	}
 	return ""
 }
 
-// findRemedy says how to replace the pods of a workload, or returns "" if a restart does that.
-func findRemedy(workload object.Object) string {
+// findRestartRemedy says how to replace the pods of a workload, or returns "" if a restart does that.
+func findRestartRemedy(workload object.Object) string {
 	root := reference.Node{Value: workload.Tree()}
 	switch {
 	case root.Get("spec.paused").Value == true:

@@ -1,5 +1,4 @@
-// Package clustercrds saves the CRDs of a cluster for checks without one.
-package clustercrds
+package fetch
 
 import (
 	"context"
@@ -17,9 +16,9 @@ import (
 	"github.com/writ-dev/writ/render/project"
 )
 
-// Save writes a file for each CRD below dir, and removes those of an earlier run
+// SaveCRDs writes a file for each CRD below dir, and removes those of an earlier run
 // that the cluster no longer has. If the CRDs cannot be listed, dir is not touched.
-func Save(ctx context.Context, c api.Client, dir string) (render.Written, error) {
+func SaveCRDs(ctx context.Context, c api.Client, dir string) (render.Written, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return render.Written{}, err

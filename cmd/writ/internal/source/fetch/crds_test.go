@@ -1,4 +1,4 @@
-package clustercrds_test
+package fetch_test
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/cmd/writ/internal/source/clustercrds"
+	"github.com/writ-dev/writ/cmd/writ/internal/source/fetch"
 )
 
 type cluster struct {
@@ -21,17 +21,17 @@ func (c cluster) List(context.Context, api.Kind, api.ListOptions) (*api.List, er
 	return &api.List{Items: c.crds}, nil
 }
 
-func TestSaveDropsConversionAndSurvivesAnEmptyList(t *testing.T) {
+func TestSaveCRDsDropsConversionAndSurvivesAnEmptyList(t *testing.T) {
 	crd, err := object.Parse([]byte(`{"apiVersion":"apiextensions.k8s.io/v1","kind":"CustomResourceDefinition","metadata":{"name":"a.example.com"},
 		"spec":{"group":"example.com","conversion":{"webhook":{"clientConfig":{"caBundle":"Y2E="}}}}}`))
 	if err != nil {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	if _, err := clustercrds.Save(t.Context(), cluster{crds: []object.Object{crd}}, dir); err != nil {
+	if _, err := fetch.SaveCRDs(t.Context(), cluster{crds: []object.Object{crd}}, dir); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := clustercrds.Save(t.Context(), cluster{}, dir); err == nil || !strings.Contains(err.Error(), "has no CRDs") {
+	if _, err := fetch.SaveCRDs(t.Context(), cluster{}, dir); err == nil || !strings.Contains(err.Error(), "has no CRDs") {
 		t.Errorf("empty list: got %v", err)
 	}
 	files, _ := filepath.Glob(filepath.Join(dir, "*", "*.yaml"))

@@ -1,5 +1,4 @@
-// Package rotation replaces the password of a Dependency.
-package rotation
+package deploy
 
 import (
 	"context"
@@ -27,7 +26,7 @@ func Rotate(ctx context.Context, c api.Client, namespace, name string, now bool)
 	if now {
 		request += api.RotateNow
 	}
-	if err := retry.RetryOnConflict(retry.DefaultBackoff, func() error { return sendRequest(ctx, c, namespace, name, request) }); err != nil {
+	if err := retry.RetryOnConflict(retry.DefaultBackoff, func() error { return requestRotation(ctx, c, namespace, name, request) }); err != nil {
 		return nil, err
 	}
 	newest := b.Spec.Credentials[len(b.Spec.Credentials)-1].Generation
@@ -41,7 +40,7 @@ func Rotate(ctx context.Context, c api.Client, namespace, name string, now bool)
 	return b, nil
 }
 
-func sendRequest(ctx context.Context, c api.Client, namespace, name, request string) error {
+func requestRotation(ctx context.Context, c api.Client, namespace, name, request string) error {
 	o, err := c.Get(ctx, api.DependencyKind.Key(namespace, name))
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-package rotation
+package deploy
 
 import (
 	"testing"
@@ -6,7 +6,7 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-func TestFindRemedy(t *testing.T) {
+func TestFindRestartRemedy(t *testing.T) {
 	for fields, isStranded := range map[string]bool{
 		`"kind":"Deployment","spec":{}`:                       false,
 		`"kind":"Deployment","spec":{"paused":true}`:          true,
@@ -18,7 +18,7 @@ func TestFindRemedy(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		if got := findRemedy(workload); (got != "") != isStranded {
+		if got := findRestartRemedy(workload); (got != "") != isStranded {
 			t.Errorf("%s: got %q", fields, got)
 		}
 	}
