@@ -50,8 +50,8 @@ awk 1 root/usr/share/ca-certificates/mozilla/*.crt >root/etc/ssl/certs/ca-certif
 echo 'writ:x:65532:65532::/tmp:/bin/sh' >root/etc/passwd
 echo 'writ:x:65532:' >root/etc/group
 install "$binary" root/usr/bin/writ
-install "${programs[@]:0:2}" root/usr/bin
-install "${programs[2]}" root/usr/bin/sops
+install "${programs[0]}" root/usr/bin/helm
+install "${programs[1]}" root/usr/bin/sops
 
 mkdir -p root/usr/share/doc/writ
 [[ ${#notices[@]} = 0 ]] || install -m 644 "${notices[@]}" root/usr/share/doc/writ

@@ -136,6 +136,13 @@ func (c *accessComparison) compareDeclared(isHidden func(object.Key) bool) (open
 // addInstances replaces the provisioned objects on both sides by what the classes
 // of each side make of them. An existing Offer stays, because consent refers to it.
 func (c *accessComparison) addInstances() {
+	// An instance that is no longer declared keeps running while a Dependency uses it.
+	for _, o := range c.after {
+		if k := access.ReadInstanceKey(o); c.after[k].IsZero() && !c.before[k].IsZero() {
+			c.after[k] = c.before[k]
+		}
+	}
+
 	live := maps.Clone(c.before)
 	for _, side := range []map[object.Key]object.Object{c.before, c.after} {
 		for k := range c.provisioned {

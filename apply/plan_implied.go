@@ -38,12 +38,17 @@ func (p *planner) joinInstances(ctx context.Context) error {
 		}
 
 		theirs := access.ReadDeclaration(live)
+		if theirs.Tenancy == api.InstanceNamed && !ours.HasSettings() {
+			return true
+		}
+
+		// This release declares the instance if the other one stops doing so, which must change nothing.
 		theirs.Tenancy = ours.Tenancy
-		if want, have := access.DescribeSettings(readLive, ours), access.DescribeSettings(readLive, theirs); want != have && ours.HasSettings() {
+		if want, have := access.DescribeSettings(readLive, ours), access.DescribeSettings(readLive, theirs); want != have {
 			errs = append(errs, diag.Diagnostic{
 				Code: api.CodeSharedParams, Pos: doc.Origin.Field(".spec"), Object: ours.Key().String(),
 				Message: fmt.Sprintf("the release wants %s, but the instance exists outside the release as %s", want, have),
-				Hint:    "leave out params and deletionPolicy here, or change them first in the release that declares the instance",
+				Hint:    "give the same params and deletionPolicy here, or change them first in the release that declares the instance",
 			})
 		}
 		return true

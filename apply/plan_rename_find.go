@@ -74,7 +74,8 @@ func predictKeys(b *render.Bundle, o Options) map[object.Key]bool {
 
 	keys := map[object.Key]bool{}
 	for _, d := range documents {
-		keys[d.Object.Key()] = true
+		// Every release that uses a shared instance implies it, so that takes nothing from another.
+		keys[d.Object.Key()] = d.Object.Meta().Annotations[api.AnnotationImplied] != api.InstanceShared
 		if instance, ok := identifyInstance(d.Object); ok {
 			keys[instance] = true
 		}
@@ -111,8 +112,9 @@ func takesOverRelease(h *record.Holder, taken map[object.Key]bool) bool {
 	return !slices.ContainsFunc(h.Spec.Inventory, isLeft)
 }
 
-// identifyInstance returns a key for the instance that a document declares or is
-// part of. doc may be zero.
+// identifyInstance returns a key for the instance that a document declares, uses or is
+// part of. The key has no kind, so that using an instance does not count as taking its
+// ServiceInstance. doc may be zero.
 func identifyInstance(doc object.Object) (_ object.Key, ok bool) {
 	if doc.IsZero() {
 		return object.Key{}, false
@@ -122,5 +124,5 @@ func identifyInstance(doc object.Object) (_ object.Key, ok bool) {
 	}
 
 	instance := access.ReadInstanceKey(doc)
-	return instance, instance.Name != ""
+	return object.Key{Namespace: instance.Namespace, Name: instance.Name}, instance.Name != ""
 }

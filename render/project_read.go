@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"reflect"
@@ -13,6 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	source "github.com/writ-dev/writ/lang/yaml"
@@ -121,6 +123,7 @@ func completeProject(p *Project, f projectEntry, data []byte) diag.List {
 	if len(p.Units) > 0 && p.Entry != "." {
 		b.fail(p.Units[0].Pos, ".units", "cannot be combined with a top-level entry", "move the entry to a unit of its own")
 	}
+	b.checkListedUnits(p)
 
 	for _, image := range p.Images {
 		if _, isGiven := p.Inputs[image.Input()]; isGiven {
@@ -128,6 +131,24 @@ func completeProject(p *Project, f projectEntry, data []byte) diag.List {
 		}
 	}
 	return b.problems
+}
+
+// checkListedUnits reports a typo of a unit's name in an environment, which would prune that unit.
+// Other unknown names may be those of units that the project's files give rise to.
+func (b *projectBuilder) checkListedUnits(p *Project) {
+	if slices.ContainsFunc(p.Units, func(u Unit) bool { return strings.ContainsAny(u.Entry, "*?[") || isTree(u.Entry) }) {
+		return
+	}
+
+	names := unitNames(p.Units)
+	for _, e := range p.Environments {
+		for _, listed := range e.Units {
+			isKnown := strings.ContainsAny(listed, "*?[/") || slices.Contains(names, listed)
+			if near := api.Nearest(listed, names); near != "" && !isKnown {
+				b.fail(e.Pos, ".environments."+e.Name+".units", fmt.Sprintf("no unit %q", listed), fmt.Sprintf("did you mean %q?", near))
+			}
+		}
+	}
 }
 
 func (b *projectBuilder) fail(pos diag.Position, at, message, hint string) {

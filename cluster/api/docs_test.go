@@ -25,7 +25,6 @@ func TestDocs(t *testing.T) {
 			t.Errorf("%s is not described", s.Name())
 		}
 		for f := range s.Fields() {
-			f := f
 			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 			if name != "" && name != "metadata" && docs[name] == "" {
 				t.Errorf("%s.%s is not described", s.Name(), f.Name)

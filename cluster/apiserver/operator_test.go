@@ -168,9 +168,6 @@ func (o *operator) reconcile(ctx context.Context, key string) error {
 	return err
 }
 
-//go:fix inline
-func ptr[T any](v T) *T { return new(v) }
-
 // TestOperator runs two operators, of which one leads, and ends the leader.
 func TestOperator(t *testing.T) {
 	h := start(t)

@@ -151,8 +151,7 @@ func (s *Server) selfSubjectReview(w http.ResponseWriter, r *http.Request, c *ca
 	if _, err := readJSON(r, func() runtime.Object { return new(authenticationv1.SelfSubjectReview) }); err != nil {
 		return err
 	}
-	v := authenticationv1.SelfSubjectReview{APIVersion: authenticationGroup, Kind: "SelfSubjectReview"}
-	v.CreationTimestamp = metav1.Now()
+	v := authenticationv1.SelfSubjectReview{APIVersion: authenticationGroup, Kind: "SelfSubjectReview", CreationTimestamp: metav1.Now()}
 	v.Status.UserInfo = userInfo(c.user)
 	s.sendValue(w, r, http.StatusCreated, v)
 	return nil

@@ -127,7 +127,6 @@ func (s *schemas) define(t reflect.Type) string {
 func (s *schemas) fields(t reflect.Type, props node) (required []string) {
 	docs := api.FindDocs(t)
 	for f := range t.Fields() {
-		f := f
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		if name == "-" || !f.IsExported() {
 			continue

@@ -109,18 +109,25 @@ func (k Kustomization) newBuilder(w *workspace) *builder {
 // If charts were, it returns nil.
 func (b *builder) explainFailure(err error) error {
 	problems := diag.From(err)
-	switch {
-	case len(problems) != 1 || problems[0].Code != codeFailed:
+	if len(problems) != 1 || problems[0].Code != codeFailed {
 		return err
+	}
+	for _, f := range b.kustomizations {
+		if invalid := f.validate(); invalid != nil {
+			return invalid
+		}
+	}
+
+	switch {
 	case len(b.syntaxErrors) > 0:
 		return b.syntaxErrors
-	case isInvalidKustomization(problems[0]) || !strings.HasPrefix(problems[0].Message, messagePrefix):
+	case !strings.HasPrefix(problems[0].Message, messagePrefix):
 		return err // it does not depend on the resources
 	case len(b.missingCharts) > 0:
 		return nil
 	case len(b.omitted) > 0:
 		d := b.omitted[0]
-		d.Message += "; the build fails without it, so the local files are only checked in part"
+		d.Message += "; the build fails without it, so the whole kustomization is skipped"
 		d.Notes = []diag.Note{{Pos: problems[0].Pos, Text: problems[0].Message}}
 		return diag.List{d}
 	}
@@ -169,8 +176,9 @@ type builder struct {
 	// hasPlaceholder means that a file under resources is empty, as before flux
 	// bootstrap fills it, so patches may be meant for resources that are yet to come.
 	hasPlaceholder bool
-	// syntaxErrors are those of resources. They count only if kustomize fails too.
-	syntaxErrors diag.List
+	// kustomizations, and the syntaxErrors of resources and patches, explain a failure of kustomize.
+	kustomizations []kustomizationFile
+	syntaxErrors   diag.List
 	// omitted has a warning for each remote reference that is left out.
 	omitted diag.List
 	// missingCharts has an error for each of helmCharts that is not downloaded. The build
@@ -211,16 +219,12 @@ func (b *builder) buildDir(ctx context.Context, dir string) ([]printed, error) {
 
 const messagePrefix = "kustomize: "
 
-// generatorInput matches the errors in which kustomize quotes the values of a Secret.
-var generatorInput = regexp.MustCompile(`(?s)loading KV pairs: (literal sources|env source files.*invalid utf8 bytes).*`)
-
 // runBuild builds a directory of the workspace.
 func (b *builder) runBuild(dir string, pos diag.Position) ([]printed, error) {
 	o := b.request.Overrides
 	out, err := kustomizeRun{files: b.memory, dir: dir, isUnrestricted: o != nil && (o.IsFlux || o.IsUnrestricted), hasOwnSchema: b.hasOwnSchema}.build()
 	if err != nil {
-		message := generatorInput.ReplaceAllString(err.Error(), "loading KV pairs: a generator has an entry that is not KEY=VALUE in UTF-8")
-		return nil, diag.List{{Code: codeFailed, Pos: pos, Cause: diag.Refused, Message: messagePrefix + tidyMessage(message, filepath.FromSlash("/"+moduleDir))}}
+		return nil, diag.List{{Code: codeFailed, Pos: pos, Cause: diag.Refused, Message: messagePrefix + tidyMessage(cleanBuildError(err), filepath.FromSlash("/"+moduleDir))}}
 	}
 	return parseOutput(out, func(string) diag.Position { return pos })
 }
@@ -234,14 +238,19 @@ func (b *builder) copyDir(ctx context.Context, dir string) (string, error) {
 		return "", newError(codeFailed, file, "the kustomization includes itself", "remove the cycle from resources or components")
 	}
 	b.done[dir] = false
+	defer func() { b.done[dir] = true }()
+
 	data, written, err := b.copyKustomization(ctx, file)
 	if err != nil {
 		return "", err
 	}
+	copied := kustomizationFile{pos: b.locateFile(file), text: data, written: written}
+	b.kustomizations = append(b.kustomizations, copied)
+
 	var k kustomization
 	if err := yaml.Unmarshal(data, &k); err != nil {
 		_, located := source.Parse(file, data)
-		return "", cmp.Or(located, diag.Errorf(b.locateFile(file), codeFailed, "invalid kustomization: %v", err).Err())
+		return "", cmp.Or(located, copied.validate().Err(), diag.Errorf(b.locateFile(file), codeFailed, "invalid kustomization: %v", err).Err())
 	}
 	if len(k.HelmCharts)+len(k.HelmChartInflationGenerator) > 0 {
 		return "", newError(codeExternal, file, "helmCharts is not supported in a kustomization", "run 'helm pull REPO/CHART --untar', and make the chart a unit in writ.yaml")
@@ -259,13 +268,17 @@ func (b *builder) copyDir(ctx context.Context, dir string) (string, error) {
 	for _, f := range fields {
 		refs = append(refs, f.listPaths()...)
 	}
+
+	// The files after a missing one are still read, so that they do not seem to be unlisted.
+	var problems diag.List
 	for _, ref := range refs {
 		if ref == "" || b.inflated[path.Join(dir, ref)] {
 			continue
 		}
 		_, text, err := b.copyReference(ctx, file, ref)
 		if err != nil {
-			return "", locateReference(err, file, written, ref)
+			problems = append(problems, diag.From(locateReference(err, file, written, ref))...)
+			continue
 		}
 		b.inspectReference(k, file, ref, text)
 	}
@@ -273,8 +286,7 @@ func (b *builder) copyDir(ctx context.Context, dir string) (string, error) {
 		b.warnOfInlineDuplicates(file, p.Patch)
 	}
 	b.recordKustomization(file, written)
-	b.done[dir] = true
-	return file, nil
+	return file, cmp.Or(ctx.Err(), problems.Err())
 }
 
 // locateReference moves the errors that are about a reference to the line that has it.
@@ -307,7 +319,11 @@ func (b *builder) inspectReference(k kustomization, from, ref string, text []byt
 	case !b.copied[name] && slices.Contains(k.PatchesStrategicMerge, ref):
 		b.warnOfInlineDuplicates(from, ref)
 	case slices.Contains(k.PatchesStrategicMerge, ref), slices.ContainsFunc(k.Patches, func(p fileFields) bool { return p.Path == ref }):
-		b.reader.Warn(source.FindDuplicates(name, text)...)
+		duplicates := source.FindDuplicates(name, text)
+		b.reader.Warn(duplicates...)
+		if _, err := source.Parse(name, text); len(duplicates) == 0 { // kustomize accepts those
+			b.syntaxErrors = append(b.syntaxErrors, diag.From(err)...)
+		}
 	}
 }
 

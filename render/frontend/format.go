@@ -33,6 +33,7 @@ func Format(file string, src []byte) (out []byte, err error) {
 		return nil, diag.List{{Code: "FORMAT", Pos: diag.Position{File: file}, Message: "cannot be formatted", Hint: "specify a .cue, .jsonnet or .libsonnet file, or a directory"}}
 	}
 
+	src = lang.DecodeText(src)
 	lines := bytes.Count(src, []byte("\n"))
 	isCRLF := lines > 0 && bytes.Count(src, []byte("\r\n")) == lines
 	if !isCRLF {

@@ -145,7 +145,6 @@ func (g *generator) define(t reflect.Type) error {
 
 func (g *generator) fields(t reflect.Type, src *source, properties map[string]any, required *[]string) error {
 	for f := range t.Fields() {
-		f := f
 		if !f.IsExported() {
 			continue
 		}

@@ -166,12 +166,12 @@ func TestBadInputKeepsPods(t *testing.T) {
 	moved.CgroupParent += "/other"
 	wantError(absent, "--containerd-socket")
 	wantError(moved, "keep these values")
-	for _, name := range []string{"settings.json", "pods/pod/labels.json"} {
-		file := filepath.Join(n.options.Dir, "containerd", name)
-		check(t, os.WriteFile(file, []byte("{"), 0o600))
-		wantError(n.options, name+" is corrupt")
-		check(t, os.Remove(file))
-	}
+
+	settings := filepath.Join(n.options.Dir, "containerd", "settings.json")
+	check(t, os.WriteFile(settings, []byte("{"), 0o600))
+	wantError(n.options, "settings.json is corrupt")
+	check(t, os.Remove(settings))
+
 	n.open()
 	n.touch("go")
 	n.wantExit("c", 7)

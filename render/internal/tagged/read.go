@@ -2,12 +2,14 @@ package tagged
 
 import (
 	"errors"
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/writ-dev/writ/internal/spelling"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 )
@@ -222,7 +224,11 @@ func (r *reader) readRecord(p place, v reflect.Value) {
 	for _, member := range r.listMembers(p) {
 		i := slices.Index(names, member.key.Value)
 		if i < 0 {
-			r.report(place{node: member.key, path: member.path}, Errorf("unknown field").WithHint("valid fields: "+strings.Join(names, ", ")))
+			hint := "valid fields: " + strings.Join(names, ", ")
+			if near := spelling.Nearest(member.key.Value, names); near != "" {
+				hint = fmt.Sprintf("did you mean %q?", near)
+			}
+			r.report(place{node: member.key, path: member.path}, Errorf("unknown field").WithHint(hint))
 			continue
 		}
 

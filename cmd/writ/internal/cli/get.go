@@ -29,7 +29,9 @@ func (a *app) getCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "get KIND[/NAME] [NAME...]",
 		Short: "Display cluster resources",
-		Long: `In 'writ get usage', a Dependency has one of these states:
+		Long: `List the objects of a kind, such as pods, dependencies or instances, or print one of them.
+
+In 'writ get usage', a Dependency has one of these states:
   used      a pod of the consumer sent traffic
   unused    no node counted traffic; DNS lookups and refused connections do not count
   unknown   no traffic was reported, but a node did not answer or was not observed

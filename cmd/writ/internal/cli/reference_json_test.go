@@ -29,8 +29,7 @@ type jsonResult struct {
 // jsonResults has a row for each form of output. Rows without commands continue a section.
 var jsonResults = []jsonResult{
 	{"plan", "The plan of one environment.", "apply.Plan"},
-	{"apply, rollback, delete", "The result for one environment.", internalDir + "deploy.committed"},
-	{"", "If the command fails before it has written everything, or has `--rollback-on-failure`, it prints this object instead. For several environments, `writ plan` and `writ apply` print a list of such objects in the field `environments`. [`writ plan`](cli.md#writ-plan) explains each status.", internalDir + "deploy.outcome"},
+	{"apply, rollback, delete", "The result for one environment. For several environments, `writ plan` and `writ apply` print a list of such objects in the field `environments`. [`writ plan`](cli.md#writ-plan) explains each status.", internalDir + "deploy.outcome"},
 	{"", "With `--copy` or `--expired`, `writ delete` prints:", internalDir + "dev/copies.removal"},
 	{"diff", "The review.", "apply/review.Review"},
 	{"check, lint", "The report.", "render/check.jsonReport"},

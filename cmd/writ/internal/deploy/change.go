@@ -294,7 +294,7 @@ func (c *Cluster) DeleteRelease(ctx context.Context, o Options) error {
 		return err
 	}
 	if o.Output != "" {
-		return ui.Encode(o.Output, committed{Plan: change.Plan, Revision: revision})
+		return ui.Encode(o.Output, outcome{Cluster: change.name, Status: statusApplied, Revision: revision, Plan: change.Plan})
 	}
 	if !o.HidePlan {
 		fmt.Fprintf(ui.Out, "removed the release%s\n", describeCommit(change.Plan))

@@ -17,51 +17,17 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 )
 
-// committed is the structured output of apply, rollback and delete.
-type committed struct {
-	// Plan is the plan that was applied.
-	Plan *apply.Plan `json:"plan"`
-	// Revision is the revision of the cluster's store after the write.
-	Revision uint64 `json:"revision"`
-	// ReleaseRevision is the number of the new revision in the release's history.
-	ReleaseRevision int64 `json:"releaseRevision,omitempty"`
-	// Status and Error are set if the apply failed after its commit.
-	Status status `json:"status,omitempty"`
-	Error  string `json:"error,omitempty"`
-}
-
 // Apply prints the plan, asks for confirmation, and runs its stages.
 func (c *Change) Apply(ctx context.Context, o Options) error {
 	defer c.reportRollback(ctx)
 
-	if o.RollbackOnFailure {
-		out, err := c.applyOrRollBack(ctx, o)
-		if out.setError(err); o.Output != "" {
-			err = errors.Join(err, c.ui.Encode(o.Output, out))
-		}
-		return err
-	}
-	out, err := c.confirmAndCommit(ctx, o)
-	if err != nil && o.Output != "" {
-		out.setError(err)
-		return errors.Join(err, c.ui.Encode(o.Output, out))
-	}
-
-	if err != nil {
-		return err
-	}
-
-	result := committed{Plan: c.Plan, Revision: out.Revision, ReleaseRevision: out.ReleaseRevision}
-	err = c.Finish(ctx)
+	out, err := c.applyOrRollBack(ctx, o)
 	if o.Output == "" {
 		return err
 	}
 
-	if err != nil {
-		result.Status = statusUnhealthy
-		result.Error = err.Error()
-	}
-	return cmp.Or(err, c.ui.Encode(o.Output, result))
+	out.setError(err)
+	return errors.Join(err, c.ui.Encode(o.Output, out))
 }
 
 // reportRollback tells the release's Source, if there is one, of a rollback that has begun.
@@ -146,13 +112,13 @@ func (c *Change) Commit(ctx context.Context, o Options) (uint64, error) {
 		Bundle: c.bundle, Server: c.server, KeepRevisions: o.KeepRevisions,
 		Accept: slices.Concat(o.Accept, c.answered), Command: c.formatCommand(),
 		Report: c.reportStage,
+		Hooks: &apply.HookOptions{Timeout: o.Timeout, Progress: func(p apply.Progress) {
+			c.crashes.addObject(p.Key)
+			if c.shown.update(p); p.Status.State == converge.Failed {
+				c.crashes.printFailing(ctx, []apply.Progress{p})
+			}
+		}},
 	}
-	options.Hooks = &apply.HookOptions{Timeout: o.Timeout, Progress: func(p apply.Progress) {
-		c.crashes.addObject(p.Key)
-		if c.shown.update(p); p.Status.State == converge.Failed {
-			c.crashes.printFailing(ctx, []apply.Progress{p})
-		}
-	}}
 	if o.RollbackOnFailure {
 		options.Rollback = &apply.RollbackOptions{Options: c.completeOptions(o.Options)}
 	}

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"k8s.io/client-go/openapi/openapitest"
 
@@ -17,7 +16,7 @@ import (
 	"github.com/writ-dev/writ/internal/testenv"
 )
 
-// BenchmarkCheckRepository compares writ check with kustomize and kubeconform on 100
+// BenchmarkCheckRepository compares the CPU time of writ check with that of kustomize and kubeconform on 100
 // bases with two overlays each, without and with Flux Kustomizations for the overlays.
 func BenchmarkCheckRepository(b *testing.B) {
 	tools := testenv.RequireInstalled(b, "tools/bin")
@@ -30,15 +29,11 @@ func BenchmarkCheckRepository(b *testing.B) {
 		b.Run(fmt.Sprint("flux=", withFlux), func(b *testing.B) {
 			dir := b.TempDir()
 			writeKustomizations(b, dir, withFlux, "dev", "prod")
-			measure := func(script string) float64 {
-				cmd := exec.Command("bash", "-euo", "pipefail", "-c", script)
-				cmd.Dir = dir
-				start := time.Now()
-				if out, err := cmd.CombinedOutput(); err != nil {
-					b.Fatalf("%s: %v: %s", script, err, out)
-				}
-				return time.Since(start).Seconds()
+			if !withFlux {
+				compareWithKustomize(b, dir)
 			}
+
+			measure := func(script string) float64 { return measureShell(b, dir, script) }
 			ratios := map[string][]float64{}
 			for i := 0; b.Loop(); i++ {
 				b.Setenv("WRIT_CACHE", b.TempDir())
@@ -68,14 +63,7 @@ func BenchmarkCheckChange(b *testing.B) {
 	dir := b.TempDir()
 	writeKustomizations(b, dir, true, "dev", "staging", "prod")
 
-	measure := func(script string) float64 {
-		cmd := exec.Command("bash", "-euo", "pipefail", "-c", script)
-		cmd.Dir = dir
-		if out, err := cmd.CombinedOutput(); err != nil {
-			b.Fatalf("%s: %v: %s", script, err, out)
-		}
-		return (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
-	}
+	measure := func(script string) float64 { return measureShell(b, dir, script) }
 	const commit = "git add -A; git -c user.name=test -c user.email=test@example.com commit -qm next"
 	measure("git init -q; " + commit)
 
@@ -91,6 +79,25 @@ func BenchmarkCheckChange(b *testing.B) {
 
 	slices.Sort(ratios)
 	b.ReportMetric(ratios[len(ratios)/2], "warm/cold")
+}
+
+// measureShell returns the CPU seconds of a shell script and its children.
+func measureShell(b *testing.B, dir, script string) float64 {
+	cmd := exec.Command("bash", "-euo", "pipefail", "-c", script)
+	cmd.Dir = dir
+	if out, err := cmd.CombinedOutput(); err != nil {
+		b.Fatalf("%s: %v: %s", script, err, out)
+	}
+	return (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
+}
+
+// compareWithKustomize fails unless Writ renders each kustomization as it renders kustomize's output.
+func compareWithKustomize(b *testing.B, dir string) {
+	measureShell(b, dir, `for d in apps/*/*; do
+		ours=$(writ render $d)
+		theirs=$(kustomize build $d | writ render -)
+		diff <(echo "$ours") <(echo "$theirs")
+	done`)
 }
 
 func writeKustomizations(b *testing.B, dir string, withFlux bool, stages ...string) {

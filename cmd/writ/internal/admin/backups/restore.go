@@ -45,10 +45,6 @@ type RestoreResult struct {
 	server.BackupInfo
 	// Outcomes has an entry for each selected volume that had data.
 	Outcomes []VolumeOutcome `json:"outcomes,omitempty"`
-	// Restored have received the backup's data.
-	Restored []PlacedVolume `json:"restored,omitempty"`
-	// Kept had data, which may be newer than the backup's.
-	Kept []PlacedVolume `json:"kept,omitempty"`
 	// Adopted now use the data that was on their node unexpectedly.
 	Adopted []PlacedVolume `json:"adopted,omitempty"`
 	// Unexpected is such data that is still unused, and Unchecked are nodes that may have more.
@@ -229,7 +225,8 @@ func (r *restorer) restoreClaim(ctx context.Context, file server.BackupSource, s
 	}
 
 	r.restoreVolumes(ctx, file, []server.BackupVolume{saved})
-	if len(r.result.Kept) > 0 {
+	isKept := func(o VolumeOutcome) bool { return !o.writesData() && o.Outcome != LeftOut && !r.result.isAdopted(o) }
+	if !r.o.DryRun && slices.ContainsFunc(r.result.Outcomes, isKept) {
 		return fmt.Errorf("nothing was restored, because %s has data; restore to a new claim with --as NAME, or go back to the backup with: %s", describe(saved), r.formatCommand(saved, "--replace"))
 	}
 	return nil

@@ -47,6 +47,9 @@ type forecast struct {
 
 func (r *restorer) forecastOutcome(ctx context.Context, saved server.BackupVolume, mayCreate bool) forecast {
 	live := r.inspectClaim(ctx, saved)
+	if live.err != nil && ctx.Err() != nil {
+		live.err = fmt.Errorf("%s; %s", describeCause(ctx, live.err), r.suggestRetry(saved))
+	}
 	return forecast{VolumeOutcome: r.decideOutcome(saved, live, mayCreate), saved: saved, live: live}
 }
 
@@ -114,18 +117,8 @@ func (r *restorer) restoreVolume(ctx context.Context, saved server.BackupVolume,
 	return o
 }
 
-// recordOutcome adds an outcome to the result, and to the lists that predate the outcomes.
 func (r *restorer) recordOutcome(o VolumeOutcome) {
 	r.result.Outcomes = append(r.result.Outcomes, o)
-
-	placed := PlacedVolume{Name: o.Volume, Node: o.Node}
-	switch {
-	case r.o.DryRun || r.result.isAdopted(o):
-	case o.writesData():
-		r.result.Restored = append(r.result.Restored, placed)
-	case o.Outcome != LeftOut:
-		r.result.Kept = append(r.result.Kept, placed)
-	}
 }
 
 // prepareVolume makes sure that a claim without data has a volume on a node of the cluster, and

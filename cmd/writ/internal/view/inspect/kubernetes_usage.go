@@ -40,10 +40,8 @@ func ListObservedAccess(s *liveaccess.State) ([]ObservedAccess, []string) {
 		for target, connections := range byTarget {
 			use := s.MeasureUse(d, connections)
 			row := ObservedAccess{State: use.State, Coverage: s.FindCoverage(d.Namespace),
-				AccessCount: api.AccessCount{
-					Namespace: d.Namespace, Consumer: d.Consumer, Target: target, Declared: true,
-					External: connections[0].External != "", Connections: uint64(max(0, use.Answered)),
-				}}
+				Namespace: d.Namespace, Consumer: d.Consumer, Target: target, Declared: true,
+				External: connections[0].External != "", Connections: uint64(max(0, use.Answered))}
 			row.Verdict, row.Reason = liveaccess.SummarizeVerdicts(connections)
 			rows[d.Namespace+" "+d.Consumer+" "+target] = row
 		}
