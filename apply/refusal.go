@@ -103,7 +103,7 @@ func (c cause) diagnostic(it *item) diag.Diagnostic {
 	}
 	if m := noNamespace.FindStringSubmatch(c.message); m != nil {
 		d.Message = fmt.Sprintf("namespace %s does not exist", m[1])
-		d.Hint = "add a Namespace named " + m[1] + " to the documents"
+		d.Hint = fmt.Sprintf("add a Namespace named %s to the documents, or install the release there with -n %[1]s", m[1])
 	}
 	return d
 }

@@ -96,7 +96,7 @@ type environmentKey struct {
 
 type environmentValues struct {
 	Key    environmentKey `yaml:",key"`
-	Values []string       `yaml:"values" is:"path" doc:"They take precedence over the unit's."`
+	Values []string       `yaml:"values" is:"path" doc:"Files or programs that take precedence over the unit's."`
 }
 
 type environmentPatches struct {

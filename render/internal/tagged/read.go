@@ -145,7 +145,7 @@ func (r *reader) readScalar(p place, v reflect.Value) (err error) {
 func (r *reader) readList(p place, v reflect.Value) {
 	n := p.resolve()
 	if n.Kind != yaml.SequenceNode {
-		r.report(p, Errorf("must be a list").WithHint("write the items in brackets, as in [a, b]"))
+		r.report(p, Errorf("must be a list").WithHint(strings.TrimSpace("write the items in brackets, as in [a, b]. "+p.field.Tag.Get("doc"))))
 		return
 	}
 
