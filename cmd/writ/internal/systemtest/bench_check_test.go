@@ -94,7 +94,7 @@ func measureShell(b *testing.B, dir, script string) float64 {
 // compareWithKustomize fails unless Writ renders each kustomization as it renders kustomize's output.
 func compareWithKustomize(b *testing.B, dir string) {
 	measureShell(b, dir, `for d in apps/*/*; do
-		ours=$(writ render $d)
+		ours=$(writ render $d -J .)
 		theirs=$(kustomize build $d | writ render -)
 		diff <(echo "$ours") <(echo "$theirs")
 	done`)
