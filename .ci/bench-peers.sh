@@ -16,7 +16,6 @@ stop() { # the last first: kube-apiserver waits a minute for an etcd that is gon
 trap 'stop; rm -rf "$dir"' EXIT
 mkdir "$dir/rows"
 : >"$dir/rows/none" # for what has no peer
-export GOFLAGS=-buildvcs=false
 
 go build -ldflags "-s -w" -o "$dir/writ" ./cmd/writ
 go build -o "$dir/load" ./.ci/load
