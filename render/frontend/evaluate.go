@@ -127,7 +127,7 @@ func evaluate(ctx context.Context, o render.Options, p lang.Program) (*lang.Resu
 	} else if len(o.Settings.Helm.Values) > 0 {
 		return nil, "", diag.List{{
 			Code: "RENDER002", Pos: diag.Position{File: o.Entry}, Message: "the unit has helm.values, but its entry is " + string(language) + ", not a chart",
-			Hint: "name a .tgz file, or a directory with a Chart.yaml and no render.CUE package or " + render.JsonnetMain,
+			Hint: "name a .tgz file, or a directory with a Chart.yaml and no CUE package or " + render.JsonnetMain,
 		}}
 	}
 	if o.Probe {
