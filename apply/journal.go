@@ -111,7 +111,7 @@ func (j *journal) buildAhead(current *record.Release, step string, objects []Obj
 	if len(objects) > 0 || spec.Journal.Step == "" {
 		spec.Journal.Step = step
 	}
-	spec.PendingHooks = api.PendingRevision // older clients read only this
+	spec.PendingHooks = api.PendingRevision
 	spec.Journal.Rollback = j.plan.Rollback
 	spec.Journal.By = j.next.AppliedBy
 	spec.Installing = j.next.Installing

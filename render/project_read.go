@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"reflect"
@@ -123,7 +122,7 @@ func completeProject(p *Project, f projectEntry, data []byte) diag.List {
 	if len(p.Units) > 0 && p.Entry != "." {
 		b.fail(p.Units[0].Pos, ".units", "cannot be combined with a top-level entry", "move the entry to a unit of its own")
 	}
-	b.checkListedUnits(p)
+	b.checkListedUnits()
 
 	for _, image := range p.Images {
 		if _, isGiven := p.Inputs[image.Input()]; isGiven {
@@ -135,20 +134,26 @@ func completeProject(p *Project, f projectEntry, data []byte) diag.List {
 
 // checkListedUnits reports a typo of a unit's name in an environment, which would prune that unit.
 // Other unknown names may be those of units that the project's files give rise to.
-func (b *projectBuilder) checkListedUnits(p *Project) {
-	if slices.ContainsFunc(p.Units, func(u Unit) bool { return strings.ContainsAny(u.Entry, "*?[") || isTree(u.Entry) }) {
+func (b *projectBuilder) checkListedUnits() {
+	if slices.ContainsFunc(b.Units, Unit.isPattern) {
 		return
 	}
 
-	names := unitNames(p.Units)
-	for _, e := range p.Environments {
+	names := unitNames(b.Units)
+	for _, e := range b.Environments {
 		for _, listed := range e.Units {
 			isKnown := strings.ContainsAny(listed, "*?[/") || slices.Contains(names, listed)
-			if near := api.Nearest(listed, names); near != "" && !isKnown {
-				b.fail(e.Pos, ".environments."+e.Name+".units", fmt.Sprintf("no unit %q", listed), fmt.Sprintf("did you mean %q?", near))
+			if !isKnown && api.Nearest(listed, names) != "" {
+				b.failUnknown(e.Pos, ".environments."+e.Name+".units", "unit", listed, names)
 			}
 		}
 	}
+}
+
+// failUnknown reports a name that is not among the known ones.
+func (b *projectBuilder) failUnknown(pos diag.Position, at, what, name string, known []string) {
+	d := diag.From(unknown(what, name, known))[0]
+	b.fail(pos, at, d.Message, d.Hint)
 }
 
 func (b *projectBuilder) fail(pos diag.Position, at, message, hint string) {
@@ -158,8 +163,7 @@ func (b *projectBuilder) fail(pos diag.Position, at, message, hint string) {
 // resolveKey returns the environment that a key inside a unit names.
 func (b *projectBuilder) resolveKey(key environmentKey) string {
 	if known := b.EnvironmentNames(); !slices.Contains(known, key.Name) {
-		d := diag.From(unknown("environment", key.Name, known))[0]
-		b.fail(key.Pos, key.Path, d.Message, d.Hint)
+		b.failUnknown(key.Pos, key.Path, "environment", key.Name, known)
 	}
 	return key.Name
 }

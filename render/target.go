@@ -237,7 +237,7 @@ func (p *Project) units(dir fs.FS) ([]Unit, error) {
 			units = append(units, u)
 			continue
 		}
-		if len(p.Units) == 0 || !strings.ContainsAny(u.Entry, "*?[") && !isTree(u.Entry) {
+		if len(p.Units) == 0 || !u.isPattern() {
 			// To open a pipe, as if it were a directory, takes until somebody writes to it.
 			if info, err := fs.Stat(dir, u.Entry); err == nil && !info.IsDir() {
 				units = append(units, u)
@@ -527,6 +527,9 @@ func innerModule(dir fs.FS, top string) (found string) {
 func isPackageFile(name string) bool {
 	return path.Ext(name) == ".cue" && name[0] != '_' && name[0] != '.' && !strings.HasSuffix(name, "_tool.cue") && !lang.IsTest(name)
 }
+
+// isPattern reports whether the entry stands for one unit for each match.
+func (u Unit) isPattern() bool { return strings.ContainsAny(u.Entry, "*?[") || isTree(u.Entry) }
 
 // in reports whether patterns select the unit, by its name or by that of what it was
 // expanded from. None select all.

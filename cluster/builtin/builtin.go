@@ -9,7 +9,6 @@ import (
 	"bytes"
 	_ "embed"
 	"encoding/json"
-	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -33,9 +32,15 @@ type Kind struct {
 }
 
 // Group returns the API group, which is empty for the core group.
-func (k Kind) Group() string {
-	group, _ := path.Split(k.APIVersion)
-	return strings.TrimSuffix(group, "/")
+func (k Kind) Group() string { return FindGroup(k.APIVersion) }
+
+// FindGroup returns the API group of an apiVersion, which is empty for the core group.
+func FindGroup(apiVersion string) string {
+	group, _, ok := strings.Cut(apiVersion, "/")
+	if !ok {
+		return ""
+	}
+	return group
 }
 
 // Catalog is the content of kubernetes.json, with schemas of type S.
@@ -69,7 +74,7 @@ var Kinds = sync.OnceValue(func() (kinds []Kind) {
 	return kinds
 })
 
-// scopes are those of the kinds, by group and kind.
+// scopes reports whether each kind is namespaced, by group and kind.
 var scopes = sync.OnceValue(func() map[[2]string]bool {
 	all := map[[2]string]bool{}
 	for _, k := range Kinds() {

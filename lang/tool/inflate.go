@@ -79,19 +79,14 @@ func (b *builder) inflateCharts(ctx context.Context, file string, k lang.Value) 
 	return mergeKustomization(k.Without("helmCharts"), lang.Value{}.With("resources", resources)), nil
 }
 
-// validateCharts lets kustomize decode the items of helmCharts. It renders none of them,
-// since it runs without --enable-helm.
+// validateCharts lets kustomize decode the items of helmCharts.
 func (b *builder) validateCharts(charts lang.Value) error {
 	if b.isListing() || charts.Kind == lang.Null {
 		return nil
 	}
-	const dir = "helm-charts"
-	if err := b.writeFile(path.Join(dir, kustomizationNames[0]), lang.Value{}.With("helmCharts", charts).AppendJSON(nil)); err != nil {
-		return fmt.Errorf("write helmCharts: %w", err)
-	}
-	_, err := b.runBuild(dir, charts.Pos)
-	problems := diag.From(err)
-	isInvalid := len(problems) == 1 && isInvalidKustomization(problems[0])
+
+	problems := decodeKustomization(lang.Value{}.With("helmCharts", charts).AppendJSON(nil), charts.Pos)
+	isInvalid := problems != nil
 	for _, item := range charts.Items {
 		for _, f := range item.Fields {
 			if isInvalid && (strings.Contains(problems[0].Message, `"`+f.Name+`"`) || strings.Contains(problems[0].Message, "."+f.Name+" ")) {
@@ -101,10 +96,7 @@ func (b *builder) validateCharts(charts lang.Value) error {
 			}
 		}
 	}
-	if isInvalid {
-		return problems
-	}
-	return nil
+	return problems.Err()
 }
 
 // readInflatedChart converts an item of helmCharts.

@@ -117,6 +117,10 @@ func (b *builder) explainFailure(err error) error {
 			return invalid
 		}
 	}
+	for _, f := range b.patchFiles {
+		_, syntaxErr := source.Parse(f.name, f.text)
+		b.syntaxErrors = append(b.syntaxErrors, diag.From(syntaxErr)...)
+	}
 
 	switch {
 	case len(b.syntaxErrors) > 0:
@@ -132,11 +136,6 @@ func (b *builder) explainFailure(err error) error {
 		return diag.List{d}
 	}
 	return err
-}
-
-// isInvalidKustomization reports whether kustomize could not decode a kustomization file.
-func isInvalidKustomization(d diag.Diagnostic) bool {
-	return strings.Contains(d.Message, "invalid Kustomization")
 }
 
 // warnOfNulls reports the nulls in the resources' string maps that no patch has
@@ -176,9 +175,11 @@ type builder struct {
 	// hasPlaceholder means that a file under resources is empty, as before flux
 	// bootstrap fills it, so patches may be meant for resources that are yet to come.
 	hasPlaceholder bool
-	// kustomizations, and the syntaxErrors of resources and patches, explain a failure of kustomize.
+	// kustomizations and patchFiles are validated only to explain a failure of kustomize.
 	kustomizations []kustomizationFile
-	syntaxErrors   diag.List
+	patchFiles     []patchFile
+	// syntaxErrors are those of resources. They count only if kustomize fails too.
+	syntaxErrors diag.List
 	// omitted has a warning for each remote reference that is left out.
 	omitted diag.List
 	// missingCharts has an error for each of helmCharts that is not downloaded. The build
@@ -321,8 +322,8 @@ func (b *builder) inspectReference(k kustomization, from, ref string, text []byt
 	case slices.Contains(k.PatchesStrategicMerge, ref), slices.ContainsFunc(k.Patches, func(p fileFields) bool { return p.Path == ref }):
 		duplicates := source.FindDuplicates(name, text)
 		b.reader.Warn(duplicates...)
-		if _, err := source.Parse(name, text); len(duplicates) == 0 { // kustomize accepts those
-			b.syntaxErrors = append(b.syntaxErrors, diag.From(err)...)
+		if len(duplicates) == 0 { // kustomize accepts those, so they explain no failure
+			b.patchFiles = append(b.patchFiles, patchFile{name, text})
 		}
 	}
 }

@@ -2,6 +2,7 @@ package tool
 
 import (
 	"cmp"
+	"path/filepath"
 	"reflect"
 	"regexp"
 	"strings"
@@ -20,6 +21,12 @@ type kustomizationFile struct {
 	written lang.Value
 }
 
+// patchFile is a patch that a kustomization names by its path.
+type patchFile struct {
+	name string
+	text []byte
+}
+
 // The decoder's errors name a field only in their text.
 var (
 	unknownField = regexp.MustCompile(`unknown field "([^"]*)"`)
@@ -27,13 +34,21 @@ var (
 	listIndex    = regexp.MustCompile(`\.(\d+)`)
 )
 
-// validate returns the error with which kustomize rejects the file, at the field's position.
+// decodeKustomization returns the one error with which kustomize rejects a file's text, or nil.
+func decodeKustomization(text []byte, pos diag.Position) diag.List {
+	if err := new(types.Kustomization).Unmarshal(text); err != nil {
+		return diag.List{{Code: codeFailed, Pos: pos, Cause: diag.Refused, Message: messagePrefix + tidyMessage(err.Error(), filepath.FromSlash("/"+moduleDir))}}
+	}
+	return nil
+}
+
+// validate is decodeKustomization with the field's position and a remedy.
 func (f kustomizationFile) validate() diag.List {
-	err := new(types.Kustomization).Unmarshal(f.text)
-	if err == nil {
+	problems := decodeKustomization(f.text, f.pos)
+	if problems == nil {
 		return nil
 	}
-	d := diag.Diagnostic{Code: codeFailed, Pos: f.pos, Cause: diag.Refused, Message: messagePrefix + err.Error()}
+	d := problems[0]
 
 	if m := mistypedPath.FindStringSubmatch(d.Message); m != nil {
 		d.Path = listIndex.ReplaceAllString(m[2], "[$1]")

@@ -14,7 +14,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/writ-dev/writ/cluster/admission"
@@ -22,14 +21,6 @@ import (
 	"github.com/writ-dev/writ/cluster/builtin"
 	"github.com/writ-dev/writ/cluster/structural"
 )
-
-func group(apiVersion string) string {
-	g, _, ok := strings.Cut(apiVersion, "/")
-	if !ok {
-		return ""
-	}
-	return g
-}
 
 // indexKinds runs on first use: a command that checks nothing should not pay for it.
 var indexKinds = sync.OnceValue(func() map[string]builtin.Kind {
@@ -75,7 +66,7 @@ func Metadata() *structural.Schema { return admission.TypeSchema("meta/v1.Object
 // Unknown explains an apiVersion and kind that are in a built-in group but are
 // no built-in kind. ok is false when the group is not built in.
 func Unknown(apiVersion, kind string) (p api.Problem, ok bool) {
-	g := group(apiVersion)
+	g := builtin.FindGroup(apiVersion)
 	if !Builtin(g) {
 		return nearGroup(apiVersion, kind)
 	}
@@ -121,7 +112,7 @@ func nearGroup(apiVersion, kind string) (api.Problem, bool) {
 	}
 
 	// The group of a CRD has a dot, so "core" or "rbac" cannot be one.
-	if plainGroup.MatchString(group(apiVersion)) {
+	if plainGroup.MatchString(builtin.FindGroup(apiVersion)) {
 		for _, k := range Kinds() {
 			if k.Kind == kind {
 				return api.Problem{

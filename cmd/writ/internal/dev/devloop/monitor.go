@@ -74,7 +74,7 @@ func (m *Monitor) followEvents(ctx context.Context, ui *terminal.Printer) {
 				m.printEvent(ctx, ui, e)
 			}
 		}
-		sleep.For(ctx, 200*time.Millisecond)
+		sleep.For(ctx, 200*time.Millisecond) // then restart the watch
 	}
 }
 
