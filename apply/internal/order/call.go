@@ -46,9 +46,6 @@ func (g *graph) addCalls() {
 
 	for _, n := range g.nodes {
 		n.isRebound = len(n.running) > 0 && replacesPods(n) && g.changesVariables(n)
-		if n.isRebound && !n.ReplacesPods && !n.isDeleted() {
-			g.result.Restarted = append(g.result.Restarted, n.Key)
-		}
 		for _, c := range n.liveCalls {
 			g.callers[c.service] = append(g.callers[c.service], c)
 		}
@@ -227,6 +224,66 @@ func (g *graph) changesVariables(n *node) bool {
 
 // findService returns an empty service for a call that leaves the release.
 func (g *graph) findService(c call) *service { return cmp.Or(g.services[c.service], &service{}) }
+
+// isMet reports whether a desired call gets an answer from the start of the apply. Only a
+// Service of the release can be known not to.
+func (g *graph) isMet(c call) bool {
+	s := g.services[c.service]
+	if s == nil || s.final == nil {
+		return !g.lacksInstance(c)
+	}
+
+	during := s.final
+	if s.isDelayed {
+		during = s.live
+	}
+	ready := g.listReady(during)
+	serving := during.addUpcoming(ready)
+
+	for _, port := range s.final.selectPorts(c.ports) {
+		if s.isDelayed {
+			port, _ = s.live.findPort(port)
+		}
+		if slices.ContainsFunc(serving, func(v *version) bool { return !s.isServedBy(v, port) }) {
+			return false
+		}
+	}
+
+	// Pods that the Service is not to keep may be the unready rest of an earlier attempt.
+	isUnreadyRest := func(n *node) bool { return !slices.Contains(listWorkloads(ready), n) && !n.isCreated() }
+	return len(ready) > 0 && (s.live != nil || !slices.ContainsFunc(g.listStarting(s.final), isUnreadyRest))
+}
+
+// lacksInstance reports whether Writ's server provisions the target of a call for this revision,
+// and has not found it ready yet.
+func (g *graph) lacksInstance(c call) bool {
+	if c.rule == nil || (!c.rule.isNew() && g.findNamedInstance(c.rule) == nil) {
+		return false
+	}
+	if d := decode[api.Dependency](api.DependencyKind, c.rule.Desired); d == nil || !d.Spec.Target.Provisions() {
+		return false
+	}
+
+	isReady := func(live call) bool {
+		d := decode[api.Dependency](api.DependencyKind, live.rule.Live)
+		return !live.rule.isNew() || (d != nil && d.Status.Phase == access.Ready)
+	}
+	return !slices.ContainsFunc(g.callers[c.service], func(live call) bool { return live.rule != nil && isReady(live) })
+}
+
+// findNamedInstance returns the ServiceInstance of the release that a Dependency is to use, or nil.
+func (g *graph) findNamedInstance(rule *node) *node {
+	if rule == nil {
+		return nil
+	}
+	if n := g.byKey[access.ReadInstanceKey(rule.Desired)]; n != nil && !n.Desired.IsZero() {
+		return n
+	}
+	return nil
+}
+
+// isAnswered reports whether the Service of a live call has ready pods.
+func (g *graph) isAnswered(c call) bool { return len(g.listReady(g.findService(c).live)) > 0 }
 
 // variable has all that the value of a Dependency's variable follows from.
 type variable struct {

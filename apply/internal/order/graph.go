@@ -10,7 +10,7 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// graph has a node for each change and each hook.
+// graph has a node for each change and each hook. It has what all steps of Compute share.
 type graph struct {
 	Input
 	// isEnforced says that the cluster has a rule for each Dependency, before and after the apply.
@@ -28,7 +28,9 @@ type graph struct {
 	callers map[object.Key][]call
 	// servicesOf caches listServicesOf.
 	servicesOf map[*node][]object.Key
-	result     Result
+
+	interruptions []Interruption
+	warnings      []string
 }
 
 // node is an object with what follows from its live and its desired form.
@@ -90,9 +92,22 @@ func (n *node) isNew() bool {
 	return !n.Desired.IsZero() && (n.Live.IsZero() || n.Recorded.IsZero() && n.IsFromAttempt)
 }
 
+// isRestarted reports whether only its variables give a workload new pods.
+func (n *node) isRestarted() bool { return n.isRebound && !n.ReplacesPods && !n.isDeleted() }
+
+// listKeys returns the keys of the nodes for which a condition holds.
+func listKeys(nodes []*node, holds func(*node) bool) (keys []object.Key) {
+	for _, n := range nodes {
+		if holds(n) {
+			keys = append(keys, n.Key)
+		}
+	}
+	return keys
+}
+
 func (g *graph) warn(format string, args ...any) {
-	if text := fmt.Sprintf(format, args...); !slices.Contains(g.result.Warnings, text) {
-		g.result.Warnings = append(g.result.Warnings, text)
+	if text := fmt.Sprintf(format, args...); !slices.Contains(g.warnings, text) {
+		g.warnings = append(g.warnings, text)
 	}
 }
 

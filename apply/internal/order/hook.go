@@ -21,9 +21,9 @@ type Preparation struct {
 
 // prepareHooks moves what the hooks need before them. All other changes wait, because a hook
 // such as a migration must precede the new version.
-func (g *graph) prepareHooks() {
+func prepareHooks(g *graph) Preparation {
 	if len(g.hooks) == 0 {
-		return
+		return Preparation{}
 	}
 
 	p := &preparer{graph: g, isVisited: map[*node]bool{}}
@@ -38,12 +38,13 @@ func (g *graph) prepareHooks() {
 		p.addNeeds(h)
 	}
 
-	for _, n := range g.nodes {
-		if n.isPrepared {
-			g.result.Preparation.Objects = append(g.result.Preparation.Objects, n.Key)
-		} else if slices.Contains(p.extended, n) && len(n.ListAddedKeys()) > 0 {
-			g.result.Preparation.Configs = append(g.result.Preparation.Configs, n.Key)
-		}
+	gainsKeys := func(n *node) bool {
+		return !n.isPrepared && slices.Contains(p.extended, n) && len(n.ListAddedKeys()) > 0
+	}
+	return Preparation{
+		Objects:   listKeys(g.nodes, func(n *node) bool { return n.isPrepared }),
+		Providers: p.providers,
+		Configs:   listKeys(g.nodes, gainsKeys),
 	}
 }
 
@@ -57,6 +58,7 @@ type preparer struct {
 	*graph
 	isVisited map[*node]bool
 	extended  []*node
+	providers []object.Key
 }
 
 func (p *preparer) add(n *node) {
@@ -73,8 +75,8 @@ func (p *preparer) add(n *node) {
 }
 
 func (p *preparer) await(k object.Key) {
-	if providers := &p.result.Preparation.Providers; !slices.Contains(*providers, k) {
-		*providers = append(*providers, k)
+	if !slices.Contains(p.providers, k) {
+		p.providers = append(p.providers, k)
 	}
 }
 

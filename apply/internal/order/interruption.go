@@ -53,21 +53,9 @@ func (g *graph) interruptService(s *service, reason, why, hint string) {
 	}
 }
 
-func (g *graph) interruptRevoked(c call) {
-	target := "the target of " + c.rule.Key.String()
-	if c.service.Name != "" {
-		target = c.service.String()
-	}
-
-	if c.caller.hasReadyPods() || !IsLongRunning(c.caller.Live) {
-		g.interrupt(c.caller, ReasonRevoked, "its running pods lose access to "+target+" at once",
-			"if they still use it, change their template in the same apply, or remove the Dependency in a later one")
-	}
-}
-
 func (g *graph) addInterruption(i Interruption, calls []call) {
 	isListed := func(other Interruption) bool { return other.Key == i.Key && other.Why == i.Why }
-	if slices.ContainsFunc(g.result.Interruptions, isListed) {
+	if slices.ContainsFunc(g.interruptions, isListed) {
 		return
 	}
 
@@ -88,7 +76,7 @@ func (g *graph) addInterruption(i Interruption, calls []call) {
 
 	slices.Sort(i.Hosts)
 	i.Hosts = slices.Compact(i.Hosts)
-	g.result.Interruptions = append(g.result.Interruptions, i)
+	g.interruptions = append(g.interruptions, i)
 }
 
 // listCallersOf returns the live calls that lead to a workload.
@@ -138,8 +126,22 @@ func (g *graph) listServicesOf(workload *node) []object.Key {
 	return g.servicesOf[workload]
 }
 
+// gapFinder reports the interruptions that remain once the order is known. It changes no node.
+type gapFinder struct{ *graph }
+
+// findUnordered reports the serving nodes that cannot wait for what they need.
+func (g gapFinder) findUnordered(overruled []overruledEdge, successors []object.Key) {
+	for _, e := range overruled {
+		isServing := e.from.hasReadyPods() || slices.Contains(successors, e.from.Key)
+		if e.isStrict && isServing && !e.from.isPrepared {
+			g.interrupt(e.from, ReasonUnordered, fmt.Sprintf("it changes before %s is ready, because a wave or a cycle of dependencies forbids waiting", e.to.Key),
+				"apply the two changes one after the other")
+		}
+	}
+}
+
 // findStops reports the serving workloads whose pods cannot be replaced without a gap.
-func (g *graph) findStops() {
+func (g gapFinder) findStops() {
 	for _, n := range g.workloads {
 		stops := n.IsWritten && n.ReplacesPods || n.isRebound || n.MakesWayFor.Name != ""
 		if stops && n.hasReadyPods() && (n.IsProvisioned || len(g.listServicesOf(n))+len(listHostPorts(n.Live)) > 0) {
@@ -154,18 +156,18 @@ func (g *graph) findStops() {
 		if g.IsKubernetes && s.live != nil && s.final != nil && !s.IsReplaced {
 			g.findRenamedPorts(s)
 		}
-		if s.isDeleted() || s.isDelayed || len(g.result.KeptPorts[s.Key]) > 0 {
+		if s.isDeleted() || s.isDelayed || len(s.keptPorts) > 0 {
 			g.findUnknownCallers(s)
 		}
 	}
 }
 
 // findRenamedPorts reports the ports that serve while they get a name that Kubernetes must first learn.
-func (g *graph) findRenamedPorts(s *service) {
+func (g gapFinder) findRenamedPorts(s *service) {
 	for _, port := range s.live.Spec.Ports {
 		next, stays := s.final.findPort(port)
 		isRenamed := stays && findNamesake(s.live.Spec.Ports, next) == nil && next.Name != port.Name
-		needsName := port.Name == "" && (s.widensPorts || len(g.result.KeptPorts[s.Key]) > 0)
+		needsName := port.Name == "" && (s.widensPorts || len(s.keptPorts) > 0)
 
 		if isRenamed || needsName {
 			why := fmt.Sprintf("its port %d gets another name, so connections are refused until Kubernetes has found its pods again, in about a second", port.Port)
@@ -174,7 +176,7 @@ func (g *graph) findRenamedPorts(s *service) {
 	}
 }
 
-func (g *graph) findStop(n *node) {
+func (g gapFinder) findStop(n *node) {
 	const replicate = "run two replicas or more, or apply in a maintenance window"
 	switch counts := countPods(n.Live); {
 	case n.MakesWayFor.Name != "":
@@ -207,7 +209,7 @@ func stopsAllPods(workload object.Object) bool {
 }
 
 // findLostRequests reports pods that get requests before they listen, or after they have stopped.
-func (g *graph) findLostRequests(n *node) {
+func (g gapFinder) findLostRequests(n *node) {
 	isChecked := func(c corev1.Container) bool { return c.ReadinessProbe != nil || c.StartupProbe != nil }
 	if !slices.ContainsFunc(slices.Concat(n.next.spec.Containers, n.next.spec.InitContainers), isChecked) && len(n.next.spec.ReadinessGates) == 0 {
 		g.interrupt(n, ReasonNoReadiness, "its new pods may get requests before they listen, because they have no readiness check", "add a readiness probe")
@@ -221,7 +223,7 @@ func (g *graph) findLostRequests(n *node) {
 }
 
 // findUnknownCallers reports the objects of unknown kinds that name a changing Service.
-func (g *graph) findUnknownCallers(s *service) {
+func (g gapFinder) findUnknownCallers(s *service) {
 	quoted := []byte(":" + strconv.Quote(s.Key.Name))
 	for _, n := range g.nodes {
 		if n.Live.IsZero() || n.Key.Namespace != s.Key.Namespace {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/cluster/access"
@@ -24,17 +25,25 @@ type Deferral struct {
 	IsUnbound bool
 }
 
+// keeper keeps what the pods that end still need.
+type keeper struct {
+	*graph
+	copied    []object.Key
+	keptPorts map[object.Key][]int32
+}
+
 // keepNeeds keeps what the callers that end still need, and finds the callers that stay and lose it.
-func (g *graph) keepNeeds() {
+func keepNeeds(g *graph) (copied []object.Key, keptPorts map[object.Key][]int32) {
+	k := &keeper{graph: g, keptPorts: map[object.Key][]int32{}}
 	for _, n := range g.nodes {
 		for _, c := range n.liveCalls {
 			if !c.isRunning() {
 				continue
 			}
 
-			g.keepAccess(c)
+			k.keepAccess(c)
 			if !g.RevokesAtOnce || !c.isRevoked() {
-				g.keepService(c)
+				k.keepService(c)
 			}
 		}
 	}
@@ -44,59 +53,69 @@ func (g *graph) keepNeeds() {
 		case IsCopy(n.Live) && n.isDeleted():
 			n.IsDeferred = n.IsDeferred || !g.RevokesAtOnce
 		case n.retires():
-			g.keepServicesOf(n)
+			k.keepServicesOf(n)
 		}
 	}
-	g.keepRoutes()
-	g.keepPolicies()
-	g.keepClasses()
-	g.collectDeferrals()
+	keepRoutes(g.nodes)
+	k.keepPolicies()
+	keepClasses(g.nodes)
+	return k.copied, k.keptPorts
 }
 
 // keepAccess keeps the rule of a live call if the apply changes what that allows.
-func (g *graph) keepAccess(c call) {
-	if c.rule == nil || g.staysAllowed(c) {
+func (k *keeper) keepAccess(c call) {
+	if c.rule == nil || k.staysAllowed(c) {
 		return
 	}
 
 	switch isRevoked := c.isRevoked(); {
-	case !c.isEnding(), g.RevokesAtOnce && isRevoked:
-		if isRevoked && !g.movesExternally(c) && !g.isOnlyAttempted(c) {
-			g.interruptRevoked(c)
+	case !c.isEnding(), k.RevokesAtOnce && isRevoked:
+		if isRevoked && !c.movesExternally() && !k.isOnlyAttempted(c) {
+			k.interruptRevoked(c)
 		}
 	case c.rule.isDeleted():
-		g.deferRule(c)
+		k.deferRule(c)
 	case isCopyable(c.rule.Live):
-		for _, half := range g.listHalves(c.rule) {
-			g.keepRule(half)
-		}
+		k.keepHalves(c.rule)
 	case FindConsumer(c.rule.Desired) != c.caller.Key:
-		g.interrupt(c.caller, ReasonRevoked, fmt.Sprintf("its pods lose their instance while they still serve, because %s passes to another workload", c.rule.Key),
+		k.interrupt(c.caller, ReasonRevoked, fmt.Sprintf("its pods lose their instance while they still serve, because %s passes to another workload", c.rule.Key),
 			"declare the instance by name, and give the Dependency a new name too")
 	case isRevoked:
-		g.interrupt(c.caller, ReasonRevoked, fmt.Sprintf("its pods lose their instance while they still serve, because %s moves to another provider", c.rule.Key),
+		k.interrupt(c.caller, ReasonRevoked, fmt.Sprintf("its pods lose their instance while they still serve, because %s moves to another provider", c.rule.Key),
 			"give the Dependency a new name too, or apply in a maintenance window")
+	}
+}
+
+func (k *keeper) interruptRevoked(c call) {
+	target := "the target of " + c.rule.Key.String()
+	if c.service.Name != "" {
+		target = c.service.String()
+	}
+
+	if c.caller.hasReadyPods() || !IsLongRunning(c.caller.Live) {
+		k.interrupt(c.caller, ReasonRevoked, "its running pods lose access to "+target+" at once",
+			"if they still use it, change their template in the same apply, or remove the Dependency in a later one")
 	}
 }
 
 // isOnlyAttempted reports whether a failed attempt has pointed a rule at the target of a live call.
 // The pods that stay are older than that.
-func (g *graph) isOnlyAttempted(c call) bool {
-	recorded, isRecorded := g.readRule(c.rule, c.rule.Recorded)
+func (k *keeper) isOnlyAttempted(c call) bool {
+	recorded, isRecorded := k.readRule(c.rule, c.rule.Recorded)
 	return c.rule.IsFromAttempt && isRecorded && recorded.service != c.service && !c.isEnding()
 }
 
 // movesExternally reports whether a rule for a target outside the cluster is only edited.
-func (g *graph) movesExternally(c call) bool { return c.service.Name == "" && !c.rule.isDeleted() }
+func (c call) movesExternally() bool { return c.service.Name == "" && !c.rule.isDeleted() }
 
 // staysAllowed reports whether the desired form of a call's rule allows all that the live form does.
-func (g *graph) staysAllowed(c call) bool {
-	s := g.findService(c)
+func (k *keeper) staysAllowed(c call) bool {
+	s := k.findService(c)
 	if !c.rule.IsWritten && (s.node == nil || !s.IsWritten) {
 		return true
 	}
 
-	next, exists := g.readRule(c.rule, c.rule.Desired)
+	next, exists := k.readRule(c.rule, c.rule.Desired)
 	switch {
 	case !exists || next.caller != c.caller || next.service != c.service || c.caller.changesRelease():
 		return false
@@ -117,68 +136,65 @@ func (s *service) keepsNumbers(before, after []api.PortName) bool {
 	return len(after) == 0 || !slices.ContainsFunc(s.live.selectPorts(before), isLost)
 }
 
-// listHalves returns a rule and, on Kubernetes, the provider's policies that belong to it.
-func (g *graph) listHalves(rule *node) []*node {
-	halves := []*node{rule}
+// keepHalves keeps a rule and, on Kubernetes, the provider's policies that belong to it.
+func (k *keeper) keepHalves(rule *node) {
+	k.keepRule(rule)
 	if !lower.IsPolicy(rule.Live) {
-		return halves
+		return
 	}
 
-	for _, n := range g.nodes {
+	for _, n := range k.nodes {
 		if n.is(api.NetworkPolicy) && lower.IsIngressFor(n.Live, rule.Live) {
-			halves = append(halves, n)
+			k.keepRule(n)
 		}
 	}
-	return halves
 }
 
 // keepRule keeps the live form of a rule in force.
-func (g *graph) keepRule(rule *node) {
+func (k *keeper) keepRule(rule *node) {
 	switch {
 	case rule.isDeleted():
 		rule.IsDeferred = true
 	case rule.IsWritten, rule.is(api.DependencyKind):
-		g.copyRule(rule)
+		k.copyRule(rule)
 	}
 }
 
-func (g *graph) copyRule(rule *node) {
+func (k *keeper) copyRule(rule *node) {
 	if !rule.isCopied {
 		rule.isCopied = true
-		g.result.Copied = append(g.result.Copied, rule.Key)
+		k.copied = append(k.copied, rule.Key)
 	}
 }
 
 // deferRule keeps a pruned rule, with the credentials that go with it.
-func (g *graph) deferRule(c call) {
+func (k *keeper) deferRule(c call) {
 	d := decode[api.Dependency](api.DependencyKind, c.rule.Live)
-	if d != nil && g.takesBindingName(c.caller, d) {
-		g.interruptRevoked(c)
+	if d != nil && c.caller.takesBindingName(d) {
+		k.interruptRevoked(c)
 		return
 	}
 
-	for _, half := range g.listHalves(c.rule) {
-		g.keepRule(half)
-	}
+	k.keepHalves(c.rule)
 
 	// The name of a port follows it to its new number, which the old pods do not call.
-	if s := g.findService(c); d != nil && s.final != nil && isCopyable(c.rule.Live) && !s.keepsNumbers(c.ports, c.ports) && !IsCopy(c.rule.Live) {
-		g.copyRule(c.rule)
+	if s := k.findService(c); d != nil && s.final != nil && isCopyable(c.rule.Live) && !s.keepsNumbers(c.ports, c.ports) && !IsCopy(c.rule.Live) {
+		k.copyRule(c.rule)
 	}
 	c.rule.isUnbound = d != nil && c.caller.next != nil && (d.Spec.HasVariables() || d.Spec.Start == "ready")
 }
 
 // takesBindingName reports whether another Dependency of a workload is to have the files of d.
-func (g *graph) takesBindingName(workload *node, d *api.Dependency) bool {
-	return d.Spec.HasBindingFiles() && slices.ContainsFunc(workload.attached, func(n *node) bool {
-		next := decode[api.Dependency](api.DependencyKind, n.Desired)
+func (n *node) takesBindingName(d *api.Dependency) bool {
+	return d.Spec.HasBindingFiles() && slices.ContainsFunc(n.attached, func(other *node) bool {
+		next := decode[api.Dependency](api.DependencyKind, other.Desired)
 		return next != nil && next.Spec.HasBindingFiles() && access.NameBinding(next) == access.NameBinding(d)
 	})
 }
 
 // keepService keeps the Service and the ports that a live call goes to.
-func (g *graph) keepService(c call) {
-	s := g.services[c.service]
+func (k *keeper) keepService(c call) {
+	s := k.services[c.service]
 	if s == nil || s.live == nil || !s.IsWritten {
 		return
 	}
@@ -194,14 +210,13 @@ func (g *graph) keepService(c call) {
 	getsFormerPortBack := c.isOfEarlierRevision() && s.hasSparePort()
 	for _, port := range s.live.Spec.Ports {
 		isNeeded := slices.Contains(needed, port) && !c.isByName()
-		_, stays := s.final.findPort(port)
 
 		switch {
-		case stays:
+		case !s.final.lacks(port):
 		case access.IsRetiringPort(port), s.isLeftByApply(port), isNeeded && (c.isEnding() || getsFormerPortBack):
-			g.keepPort(s, port)
+			k.keepPort(s, port)
 		case isNeeded && (len(c.ports) > 0 || len(needed) == 1):
-			g.interruptService(s, ReasonRemoved, fmt.Sprintf("it loses port %d, which %s still uses", port.Port, c.caller.Key),
+			k.interruptService(s, ReasonRemoved, fmt.Sprintf("it loses port %d, which %s still uses", port.Port, c.caller.Key),
 				"keep the old port until its callers have changed, or give them the address through their Dependency's env")
 		}
 	}
@@ -211,7 +226,7 @@ func (g *graph) keepService(c call) {
 // Only pods that end can use it.
 func (s *service) isLeftByApply(port corev1.ServicePort) bool {
 	recorded := buildForm(s.Recorded, object.Object{})
-	if _, isRecorded := recorded.findPort(port); isRecorded || recorded == nil {
+	if recorded == nil || !recorded.lacks(port) {
 		return false
 	}
 	if s.IsFromAttempt {
@@ -226,15 +241,16 @@ func (s *service) isLeftByApply(port corev1.ServicePort) bool {
 	return slices.ContainsFunc(reference.Node{Value: applied}.Find("spec.ports"), isPort)
 }
 
-func (g *graph) keepPort(s *service, port corev1.ServicePort) {
+func (k *keeper) keepPort(s *service, port corev1.ServicePort) {
 	takesNodePort := func(p corev1.ServicePort) bool { return p.NodePort != 0 && p.NodePort == port.NodePort }
-	switch kept := g.result.KeptPorts[s.Key]; {
-	case s.IsReplaced, slices.Contains(kept, port.Port):
+	switch {
+	case s.IsReplaced, slices.Contains(s.keptPorts, port.Port):
 	case slices.ContainsFunc(s.final.Spec.Ports, takesNodePort) && s.final.Spec.Type == corev1.ServiceTypeLoadBalancer:
-		g.interruptService(s, ReasonNoOverlap, fmt.Sprintf("its port %d cannot stay beside the new one, which takes its node port", port.Port), "give the new port another name and node port")
+		k.interruptService(s, ReasonNoOverlap, fmt.Sprintf("its port %d cannot stay beside the new one, which takes its node port", port.Port), "give the new port another name and node port")
 	default:
-		g.result.KeptPorts[s.Key] = append(kept, port.Port)
-		s.widensPorts = s.widensPorts || (g.IsKubernetes && (s.lacksPort(call{}) || s.hasSparePort()))
+		s.keptPorts = append(s.keptPorts, port.Port)
+		k.keptPorts[s.Key] = s.keptPorts
+		s.widensPorts = s.widensPorts || (k.IsKubernetes && (s.lacksPort(call{}) || s.hasSparePort()))
 	}
 }
 
@@ -248,8 +264,8 @@ func (s *service) deferDeletion() {
 }
 
 // keepServicesOf keeps the pruned Services of a retiring workload, whose callers may be unknown.
-func (g *graph) keepServicesOf(workload *node) {
-	for _, s := range g.serviceList {
+func (k *keeper) keepServicesOf(workload *node) {
+	for _, s := range k.serviceList {
 		if s.isDeleted() && slices.ContainsFunc(workload.running, s.live.selects) {
 			s.deferDeletion()
 		}
@@ -259,25 +275,122 @@ func (g *graph) keepServicesOf(workload *node) {
 	}
 }
 
+// keepRoutes keeps a pruned route until the release is ready, if a route of another kind takes
+// over a host. Those two do not conflict, and the new one may never be accepted.
+func keepRoutes(nodes []*node) {
+	hasHosts := func(n *node) bool { return reference.IsRoute(n.Key) && len(reference.ListHostFields(n.Key)) > 0 }
+	for _, old := range nodes {
+		if !old.isDeleted() || old.MakesWayFor.Name != "" || !hasHosts(old) {
+			continue
+		}
+
+		hosts := reference.ListRouteHosts(old.Live)
+		takesOver := func(n *node) bool {
+			isAlternative := hasHosts(n) && n.Key.Kind != old.Key.Kind && n.Key.Namespace == old.Key.Namespace
+			return isAlternative && !n.Desired.IsZero() && mayShareHost(hosts, reference.ListRouteHosts(n.Desired))
+		}
+		old.IsDeferred = old.IsDeferred || slices.ContainsFunc(nodes, takesOver)
+	}
+}
+
 // keepClasses keeps the pruned classes and Blueprints while a Dependency on a class stays. One
 // instance may depend on any other class.
-func (g *graph) keepClasses() {
+func keepClasses(nodes []*node) {
 	usesClass := func(n *node) bool {
 		d := decode[api.Dependency](api.DependencyKind, n.Live)
 		return n.isDeleted() && n.IsDeferred && d != nil && d.Spec.NameClass() != ""
 	}
-	if !slices.ContainsFunc(g.nodes, usesClass) {
+	if !slices.ContainsFunc(nodes, usesClass) {
 		return
 	}
 
-	for _, n := range g.nodes {
+	for _, n := range nodes {
 		if n.isDeleted() && (n.is(api.ServiceClassKind) || n.is(api.BlueprintKind)) {
 			n.IsDeferred = true
 		}
 	}
 }
 
-func (g *graph) collectDeferrals() {
+// keepPolicies keeps the policies that are about a Service or about pods which stay for now.
+func (k *keeper) keepPolicies() {
+	for _, n := range k.nodes {
+		policy := decode[networkingv1.NetworkPolicy](api.NetworkPolicy, n.Live)
+		if policy == nil || !n.IsWritten || FindConsumer(n.Live).Name != "" || IsCopy(n.Live) {
+			continue
+		}
+
+		for _, workload := range k.workloads {
+			if workload.Key.Namespace == n.Key.Namespace && slices.ContainsFunc(workload.running, func(v *version) bool { return matches(&policy.Spec.PodSelector, v.labels) }) {
+				k.keepPolicy(n, workload)
+			}
+		}
+	}
+}
+
+func (k *keeper) keepPolicy(policy, workload *node) {
+	switch next := decode[networkingv1.NetworkPolicy](api.NetworkPolicy, policy.Desired); {
+	case lower.IsPolicy(policy.Live):
+		if k.needsGeneratedPolicy(policy, workload) {
+			k.keepRule(policy)
+		}
+	case next == nil:
+		// The generated policies that replace it admit only pods with Writ's labels.
+		gainsLabels := lower.FindRelease(workload.Live) == "" && lower.FindRelease(workload.Desired) != "" && workload.mayHaveTraffic()
+		policy.IsDeferred = policy.IsDeferred || workload.retires() || gainsLabels && k.isolates(policy.Key.Namespace)
+	case workload.retires() || workload.rolls():
+		isLeft := func(v *version) bool { return v.isReady && !matches(&next.Spec.PodSelector, v.labels) }
+		if slices.ContainsFunc(workload.running, isLeft) {
+			k.warn("%s stops applying to the old pods of %s while they still serve; to avoid this, give it a new name", policy.Key, workload.Key)
+		}
+	}
+}
+
+// needsGeneratedPolicy reports whether the running pods of a workload still need the live form of
+// a policy that the apply changes or deletes.
+func (k *keeper) needsGeneratedPolicy(policy, workload *node) bool {
+	s := k.findPolicyService(policy.Live, func(s *service) *form { return s.live })
+	switch {
+	case policy.isDeleted() && (workload.retires() || (s != nil && s.IsDeferred)):
+		return true
+	case !workload.mayHaveTraffic():
+		return false
+	case !policy.isDeleted() && workload.changesRelease():
+		return true
+	case s == nil:
+		return false
+	}
+
+	// It may be all that opens a port whose callers move away.
+	isKept := func(port corev1.ServicePort) bool {
+		return s.dropsPort(port) && slices.Contains(s.keptPorts, port.Port)
+	}
+	return slices.ContainsFunc(s.live.Spec.Ports, isKept) || slices.ContainsFunc(k.callers[s.Key], k.leavesTarget)
+}
+
+// leavesTarget reports whether the requests of a route move away from the target of a live call.
+func (k *keeper) leavesTarget(c call) bool {
+	if !reference.IsRoute(c.caller.Key) || !c.isEnding() {
+		return false
+	}
+	if c.caller.isDeleted() {
+		return slices.ContainsFunc(k.nodes, func(n *node) bool { return n.isCreated() && reference.IsRoute(n.Key) })
+	}
+
+	s := k.services[c.service]
+	return !slices.ContainsFunc(c.caller.nextCalls, func(next call) bool {
+		sharesTarget := func(port corev1.ServicePort) bool {
+			return slices.ContainsFunc(s.live.selectPorts(c.ports), func(live corev1.ServicePort) bool { return findTarget(live) == findTarget(port) })
+		}
+		return next.service == c.service && slices.ContainsFunc(s.final.selectPorts(next.ports), sharesTarget)
+	})
+}
+
+// isolates reports whether the release is to enforce its Dependencies in a namespace.
+func (k *keeper) isolates(namespace string) bool {
+	return slices.ContainsFunc(k.nodes, func(n *node) bool { return n.Key.Namespace == namespace && lower.IsDefaultPolicy(n.Desired) })
+}
+
+func listDeferrals(g *graph) (deferrals []Deferral) {
 	for _, n := range g.nodes {
 		if !n.isDeleted() || !n.IsDeferred {
 			continue
@@ -285,14 +398,15 @@ func (g *graph) collectDeferrals() {
 
 		d := Deferral{Key: n.Key, IsUnbound: n.isUnbound}
 		if IsLongRunning(n.Live) {
-			d.NeededBy = g.listLastCallers(g.findOwner(n))
+			d.NeededBy = listLastCallers(g, g.findOwner(n))
 		}
-		g.result.Deferred = append(g.result.Deferred, d)
+		deferrals = append(deferrals, d)
 	}
+	return deferrals
 }
 
 // listLastCallers returns the workloads whose old pods reach a retiring one through a pruned Service.
-func (g *graph) listLastCallers(workload *node) (keys []object.Key) {
+func listLastCallers(g *graph, workload *node) (keys []object.Key) {
 	for _, s := range g.serviceList {
 		if !s.isDeleted() || !slices.ContainsFunc(workload.running, s.live.selects) {
 			continue

@@ -107,21 +107,27 @@ type Result struct {
 }
 
 // Compute returns the order of the changes.
-func Compute(in Input) (Result, error) {
+func Compute(in Input) (result Result, err error) {
 	g := buildGraph(in)
-	g.result.KeptPorts = map[object.Key][]int32{}
-	g.result.Unreachable = map[object.Key]string{}
+	result.Restarted = listKeys(g.nodes, (*node).isRestarted)
 
-	g.keepNeeds()
-	g.orderSwitches()
-	g.orderRollouts()
-	g.prepareHooks()
-	g.orderTargets()
-	g.schedule()
-	g.findStops()
-	g.findRemovals()
-	g.collectWidenings()
+	result.Copied, result.KeptPorts = keepNeeds(g)
+	result.Deferred = listDeferrals(g)
+	orderSwitches(g)
+	result.Successors = orderRollouts(g)
+	result.Preparation = prepareHooks(g)
+	result.Unreachable = orderTargets(g)
 
-	err := g.widenPolicies()
-	return g.result, err
+	var overruled []overruledEdge
+	result.Stages, overruled = schedule(g.nodes, g.workloads, in.IsUnordered)
+
+	gaps := gapFinder{g}
+	gaps.findUnordered(overruled, result.Successors)
+	gaps.findStops()
+	gaps.findRemovals()
+
+	result.Widenings = listWidenings(g.serviceList, g.workloads)
+	result.RolloutPolicies, err = widenPolicies(g)
+	result.Interruptions, result.Warnings = g.interruptions, g.warnings
+	return result, err
 }

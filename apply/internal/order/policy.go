@@ -18,16 +18,16 @@ import (
 // backends. While the Service leads to several, a rollout policy allows the same callers to
 // reach them all.
 
-// widenPolicies sets Result.RolloutPolicies.
-func (g *graph) widenPolicies() error {
+// widenPolicies returns the rollout policies.
+func widenPolicies(g *graph) ([]object.Object, error) {
 	isStillOpen := slices.ContainsFunc(g.nodes, func(n *node) bool { return lower.IsOpenPolicy(n.Live) })
 	if !g.IsKubernetes || !g.isEnforced || isStillOpen {
-		return nil
+		return nil, nil
 	}
 
 	moving := map[*service]lower.Backends{}
 	for _, s := range g.serviceList {
-		if backends := g.describeBackends(s); backends.AreMixed() {
+		if backends := describeBackends(g, s); backends.AreMixed() {
 			moving[s] = backends
 		}
 	}
@@ -54,16 +54,19 @@ func (g *graph) widenPolicies() error {
 
 			widened, err := lower.BuildRolloutPolicies(f.policy, backends)
 			if err != nil {
-				return err
+				return nil, err
 			}
 			for _, policy := range widened {
-				g.addRolloutPolicy(policies, policy, f.service)
+				if namespace := g.byKey[api.Namespace.Key("", policy.Namespace())]; namespace != nil && namespace.isCreated() {
+					g.warn("the pods of the new namespace %s reach %s only once its pods have been replaced", policy.Namespace(), f.service.Key)
+					continue
+				}
+				policies[policy.Key()] = policy
 			}
 		}
 	}
 
-	g.result.RolloutPolicies = slices.Collect(maps.Values(policies))
-	return nil
+	return slices.Collect(maps.Values(policies)), nil
 }
 
 // policyForm is a generated policy, and the Service that it is about or nil.
@@ -72,16 +75,8 @@ type policyForm struct {
 	service *service
 }
 
-func (g *graph) addRolloutPolicy(policies map[object.Key]object.Object, policy object.Object, s *service) {
-	if namespace := g.byKey[api.Namespace.Key("", policy.Namespace())]; namespace != nil && namespace.isCreated() {
-		g.warn("the pods of the new namespace %s reach %s only once its pods have been replaced", policy.Namespace(), s.Key)
-		return
-	}
-	policies[policy.Key()] = policy
-}
-
 // describeBackends returns all pods that a Service leads to at some time of the apply.
-func (g *graph) describeBackends(s *service) lower.Backends {
+func describeBackends(g *graph, s *service) lower.Backends {
 	b := lower.Backends{Namespace: s.Key.Namespace}
 	var versions []*version
 	for _, f := range []*form{s.live, s.final, s.widen()} {

@@ -35,7 +35,7 @@ func AddPorts(doc map[string]any, live, desired object.Object, isKubernetes bool
 
 	ports := slices.Clone(added)
 	for _, port := range before.Spec.Ports {
-		if _, stays := after.findPort(port); !stays || findNamesake(added, port) != nil {
+		if after.lacks(port) || findNamesake(added, port) != nil {
 			port = retirePort(port, added)
 		}
 		ports = append(ports, port)
@@ -45,7 +45,7 @@ func AddPorts(doc map[string]any, live, desired object.Object, isKubernetes bool
 
 func listAddedPorts(before, after *form) (added []corev1.ServicePort) {
 	for _, port := range after.Spec.Ports {
-		if _, exists := before.findPort(port); !exists {
+		if before.lacks(port) {
 			added = append(added, port)
 		}
 	}
@@ -73,8 +73,7 @@ func addSparePorts(live, added []corev1.ServicePort) []corev1.ServicePort {
 // hasSparePort reports whether a desired port is live under a spare name, which Kubernetes may not know yet.
 func (s *service) hasSparePort() bool {
 	return slices.ContainsFunc(s.live.Spec.Ports, func(port corev1.ServicePort) bool {
-		_, isDesired := s.final.findPort(port)
-		return isDesired && access.IsRetiringPort(port)
+		return !s.final.lacks(port) && access.IsRetiringPort(port)
 	})
 }
 
@@ -96,7 +95,7 @@ func KeepPorts(desired, live object.Object, numbers []int32, isKubernetes bool) 
 
 	ports := slices.Clone(after.Spec.Ports)
 	for _, port := range before.Spec.Ports {
-		if _, stays := after.findPort(port); stays || !slices.Contains(numbers, port.Port) {
+		if !after.lacks(port) || !slices.Contains(numbers, port.Port) {
 			continue
 		}
 

@@ -9,7 +9,7 @@ import (
 )
 
 // findRemovals reports what the desired version removes although it is still asked for.
-func (g *graph) findRemovals() {
+func (g gapFinder) findRemovals() {
 	for _, n := range g.nodes {
 		for _, c := range n.nextCalls {
 			g.findRemovedService(c)
@@ -35,14 +35,14 @@ func (g *graph) findRemovals() {
 }
 
 // findRemovedService reports a pruned Service that a desired call goes to.
-func (g *graph) findRemovedService(c call) {
+func (g gapFinder) findRemovedService(c call) {
 	if s := g.services[c.service]; s != nil && s.isDeleted() && !c.caller.isDeleted() {
 		g.interruptService(s, ReasonRemoved, fmt.Sprintf("it is deleted, and %s still uses it", c.caller.Key), "also remove the Dependency or the route that names it")
 	}
 }
 
 // findRemovedHosts reports the hosts that a route serves now, and that no desired route has.
-func (g *graph) findRemovedHosts(route *node) {
+func (g gapFinder) findRemovedHosts(route *node) {
 	hosts := reference.ListRouteHosts(route.Live)
 	if len(hosts) == 0 || !slices.ContainsFunc(route.liveCalls, g.isAnswered) {
 		return
@@ -72,7 +72,7 @@ func (g *graph) findRemovedHosts(route *node) {
 
 // findDeadBackends reports a route that takes requests from a backend that answers, and has a new
 // backend that does not exist.
-func (g *graph) findDeadBackends(route *node) {
+func (g gapFinder) findDeadBackends(route *node) {
 	if !reference.IsRoute(route.Key) {
 		return
 	}
@@ -98,7 +98,7 @@ func (g *graph) findDeadBackends(route *node) {
 }
 
 // explainDeadBackend describes the target of a desired call if that is known not to exist, or returns "".
-func (g *graph) explainDeadBackend(c call) string {
+func (g gapFinder) explainDeadBackend(c call) string {
 	if slices.Contains(g.MissingServices, c.service) {
 		return c.service.String() + ", which does not exist"
 	}
@@ -116,5 +116,10 @@ func coversHost(patterns []string, host string) bool {
 	return slices.Contains(patterns, host) || slices.Contains(patterns, "*."+domain) || slices.Contains(patterns, "*")
 }
 
-// isAnswered reports whether the Service of a live call has ready pods.
-func (g *graph) isAnswered(c call) bool { return len(g.listReady(g.findService(c).live)) > 0 }
+// mayShareHost takes a route without known hosts to serve any host.
+func mayShareHost(a, b []string) bool {
+	covers := func(patterns, hosts []string) bool {
+		return len(patterns) == 0 || slices.ContainsFunc(hosts, func(host string) bool { return coversHost(patterns, host) })
+	}
+	return covers(a, b) || covers(b, a)
+}

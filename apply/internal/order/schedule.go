@@ -1,7 +1,6 @@
 package order
 
 import (
-	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -59,12 +58,12 @@ func (n *node) goWith(other *node) {
 const afterWaves = math.MaxInt
 
 // schedule gives each node the earliest stage that its edges and its wave allow.
-func (g *graph) schedule() {
-	nodes := slices.DeleteFunc(slices.Clone(g.nodes), func(n *node) bool {
+func schedule(all, workloads []*node, isUnordered bool) (stages []Stage, overruled []overruledEdge) {
+	nodes := slices.DeleteFunc(slices.Clone(all), func(n *node) bool {
 		return n.IsProvisioned || n.Desired.IsZero() && (!n.IsWritten || len(n.edges) == 0)
 	})
-	g.assignWaves(nodes)
-	g.breakCycles(nodes)
+	assignWaves(nodes)
+	overruled = breakCycles(nodes, isUnordered)
 	relax(nodes, func(n *node, e edge) bool { return raise(&n.Wave, e.to.Wave) })
 
 	byWave := map[int][]*node{}
@@ -72,16 +71,17 @@ func (g *graph) schedule() {
 		byWave[n.Wave] = append(byWave[n.Wave], n)
 	}
 
-	var stages []Stage
 	for _, wave := range slices.Sorted(maps.Keys(byWave)) {
-		stages = g.appendStages(stages, wave, byWave[wave])
+		stages = appendStages(stages, wave, byWave[wave])
 	}
-	g.delayConfig(nodes)
-	g.result.Stages = g.fillStages(stages, nodes, len(byWave) > 1)
+	delayConfig(nodes, workloads)
+
+	isLate := func(n *node) bool { return n.IsWritten && n.Desired.IsZero() && len(n.edges) == 0 }
+	return fillStages(stages, nodes, len(byWave) > 1 && slices.ContainsFunc(all, isLate)), overruled
 }
 
 // assignWaves moves the rules about pods into the first wave, so that no pod starts before them.
-func (g *graph) assignWaves(nodes []*node) {
+func assignWaves(nodes []*node) {
 	first := math.MaxInt
 	for _, n := range nodes {
 		if !n.Desired.IsZero() {
@@ -97,38 +97,35 @@ func (g *graph) assignWaves(nodes []*node) {
 	}
 }
 
-// breakCycles removes the edges that cannot be kept. The members of a cycle then go together.
-func (g *graph) breakCycles(nodes []*node) {
-	type overruled struct {
-		from *node
-		edge
-	}
+// overruledEdge is an edge that cannot be kept.
+type overruledEdge struct {
+	from *node
+	edge
+}
 
+// breakCycles removes the edges that cannot be kept. The members of a cycle then go together.
+func breakCycles(nodes []*node, isUnordered bool) (overruled []overruledEdge) {
 	for _, isBroken := range []func(*node, edge) bool{
 		func(n *node, e edge) bool {
-			return n.isPrepared || g.IsUnordered && e.isStrict || e.isOptional && e.to.Wave > n.Wave
+			return n.isPrepared || isUnordered && e.isStrict || e.isOptional && e.to.Wave > n.Wave
 		},
 		func(n *node, e edge) bool { return e.isOptional && e.to.reaches(n, map[*node]bool{}) },
 		func(n *node, e edge) bool { return e.isStrict && e.to.reaches(n, map[*node]bool{}) },
 	} {
-		var broken []overruled
+		first := len(overruled)
 		for _, n := range nodes {
 			for _, e := range n.edges {
 				if isBroken(n, e) {
-					broken = append(broken, overruled{n, e})
+					overruled = append(overruled, overruledEdge{n, e})
 				}
 			}
 		}
 
-		for _, b := range broken {
-			b.from.edges = slices.DeleteFunc(b.from.edges, func(e edge) bool { return e == b.edge })
-			isServing := b.from.hasReadyPods() || slices.Contains(g.result.Successors, b.from.Key)
-			if b.isStrict && isServing && !b.from.isPrepared {
-				g.interrupt(b.from, ReasonUnordered, fmt.Sprintf("it changes before %s is ready, because a wave or a cycle of dependencies forbids waiting", b.to.Key),
-					"apply the two changes one after the other")
-			}
+		for _, o := range overruled[first:] {
+			o.from.edges = slices.DeleteFunc(o.from.edges, func(e edge) bool { return e == o.edge })
 		}
 	}
+	return overruled
 }
 
 func (n *node) reaches(other *node, seen map[*node]bool) bool {
@@ -159,7 +156,7 @@ func raise(value *int, least int) (isChanged bool) {
 }
 
 // appendStages adds as many stages as the nodes of one wave need.
-func (g *graph) appendStages(stages []Stage, wave int, nodes []*node) []Stage {
+func appendStages(stages []Stage, wave int, nodes []*node) []Stage {
 	last := len(stages)
 	for _, n := range nodes {
 		n.stage = last
@@ -185,13 +182,13 @@ func (g *graph) appendStages(stages []Stage, wave int, nodes []*node) []Stage {
 }
 
 // delayConfig lets a changed ConfigMap or Secret wait for the first workload that reads it.
-func (g *graph) delayConfig(nodes []*node) {
-	if !slices.ContainsFunc(g.workloads, func(n *node) bool { return n.stage > 0 && len(n.edges) > 0 }) {
+func delayConfig(nodes, workloads []*node) {
+	if !slices.ContainsFunc(workloads, func(n *node) bool { return n.stage > 0 && len(n.edges) > 0 }) {
 		return
 	}
 
 	first := map[object.Key]*node{}
-	for _, n := range g.workloads {
+	for _, n := range workloads {
 		for _, r := range reference.List(n.Desired, reference.Pod) {
 			if reader := first[r.Target]; reader == nil || n.stage < reader.stage {
 				first[r.Target] = n
@@ -207,7 +204,7 @@ func (g *graph) delayConfig(nodes []*node) {
 }
 
 // fillStages lists the members of the stages, and leaves out the stages after the last write.
-func (g *graph) fillStages(stages []Stage, nodes []*node, hasWaves bool) []Stage {
+func fillStages(stages []Stage, nodes []*node, hasLateDeletions bool) []Stage {
 	last := 0
 	for _, n := range nodes {
 		stages[n.stage].Members = append(stages[n.stage].Members, n.Key)
@@ -216,8 +213,7 @@ func (g *graph) fillStages(stages []Stage, nodes []*node, hasWaves bool) []Stage
 		}
 	}
 
-	isLate := func(n *node) bool { return n.IsWritten && n.Desired.IsZero() && len(n.edges) == 0 }
-	if hasWaves && slices.ContainsFunc(g.nodes, isLate) {
+	if hasLateDeletions {
 		last = len(stages)
 		stages = append(stages, Stage{Wave: afterWaves})
 	}
@@ -238,7 +234,7 @@ func (g *graph) fillStages(stages []Stage, nodes []*node, hasWaves bool) []Stage
 }
 
 // listAwaited returns what the stage after number i waits for, or nil if that is just the members.
-func listAwaited(nodes []*node, i int, members []object.Key) (awaited []object.Key) {
+func listAwaited(nodes []*node, i int, members []object.Key) []object.Key {
 	wave := math.MinInt
 	for _, n := range nodes {
 		if n.stage <= i {
@@ -254,11 +250,7 @@ func listAwaited(nodes []*node, i int, members []object.Key) (awaited []object.K
 		}
 	}
 
-	for _, n := range nodes {
-		if isAwaited[n] || endsWave && n.Wave == wave {
-			awaited = append(awaited, n.Key)
-		}
-	}
+	awaited := listKeys(nodes, func(n *node) bool { return isAwaited[n] || endsWave && n.Wave == wave })
 	if endsWave && slices.Equal(awaited, members) {
 		return nil
 	}

@@ -24,6 +24,8 @@ type service struct {
 	// widensPorts says that a new caller needs a port that only the final form has.
 	widensPorts bool
 	isForHooks  bool
+	// keptPorts are the live ports that stay until the old pods have ended.
+	keptPorts []int32
 }
 
 // form is where a Service leads at one time.
@@ -149,18 +151,23 @@ func (f *form) findPort(like corev1.ServicePort) (corev1.ServicePort, bool) {
 	return f.Spec.Ports[i], true
 }
 
+// lacks reports whether f, which may be nil, has no port with the number and the protocol of like.
+func (f *form) lacks(like corev1.ServicePort) bool {
+	_, exists := f.findPort(like)
+	return !exists
+}
+
 // losesPort reports whether the final form of a live Service lacks one of its ports.
-func (s *service) losesPort() bool {
-	return slices.ContainsFunc(s.live.Spec.Ports, func(port corev1.ServicePort) bool {
-		_, stays := s.final.findPort(port)
-		return !stays
-	})
+func (s *service) losesPort() bool { return slices.ContainsFunc(s.live.Spec.Ports, s.final.lacks) }
+
+// lacksPort reports whether a call needs a port that the live Service does not have.
+func (s *service) lacksPort(c call) bool {
+	return slices.ContainsFunc(s.final.selectPorts(c.ports), s.live.lacks)
 }
 
 // dropsPort reports whether a Service stays, and has a live port under neither its number nor its name.
 func (s *service) dropsPort(port corev1.ServicePort) bool {
-	_, stays := s.final.findPort(port)
-	return !stays && s.final != nil && findNamesake(s.final.Spec.Ports, port) == nil
+	return s.final.lacks(port) && s.final != nil && findNamesake(s.final.Spec.Ports, port) == nil
 }
 
 func isSamePort(a, b corev1.ServicePort) bool {

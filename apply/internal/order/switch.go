@@ -7,25 +7,32 @@ import (
 	"github.com/writ-dev/writ/render/annotation"
 )
 
+// serviceSwitch is the move of one Service from its live backends to its final ones.
+type serviceSwitch struct {
+	*service
+	graph *graph
+	// served are the versions that answer now.
+	served []*version
+}
+
 // orderSwitches keeps a ready backend behind each Service that has one.
-func (g *graph) orderSwitches() {
-	for _, s := range g.serviceList {
+func orderSwitches(g *graph) {
+	for _, service := range g.serviceList {
+		s := serviceSwitch{service, g, g.listReady(service.live)}
 		if s.offer != nil && s.offer.IsWritten && s.live != nil && !s.isDeleted() {
 			s.goWith(s.offer)
 		}
 
 		if s.isCreated() && slices.ContainsFunc(g.callers[s.Key], call.holdsBackPods) {
-			g.delayCreation(s)
+			s.delayCreation()
 		}
-
-		served := g.listReady(s.live)
-		if len(served) == 0 || s.isDeleted() && !s.IsDeferred {
+		if len(s.served) == 0 || s.isDeleted() && !s.IsDeferred {
 			continue
 		}
 
-		g.delaySwitch(s, served)
-		for _, workload := range listWorkloads(served) {
-			g.keepBackend(s, workload, served)
+		s.delaySwitch()
+		for _, workload := range listWorkloads(s.served) {
+			s.keepBackend(workload)
 		}
 	}
 }
@@ -42,15 +49,15 @@ func (c call) holdsBackPods() bool {
 }
 
 // delayCreation lets a new Service wait for its backends.
-func (g *graph) delayCreation(s *service) {
-	starting := g.listStarting(s.final)
+func (s serviceSwitch) delayCreation() {
+	starting := s.graph.listStarting(s.final)
 	if slices.ContainsFunc(starting, s.final.isForDiscovery) {
 		return
 	}
 
 	for _, provider := range starting {
 		s.isDelayed = true
-		g.awaitProvider(s.node, provider)
+		rollout{s.node, s.graph}.awaitProvider(provider)
 	}
 	if s.offer != nil {
 		s.goWith(s.offer)
@@ -67,18 +74,18 @@ func listWorkloads(versions []*version) (workloads []*node) {
 }
 
 // delaySwitch lets a Service that leaves ready pods wait for its new backends.
-func (g *graph) delaySwitch(s *service, served []*version) {
-	if !s.isChanged() || s.isDeleted() || !slices.ContainsFunc(s.live.addUpcoming(served), s.leaves) {
+func (s serviceSwitch) delaySwitch() {
+	if !s.isChanged() || s.isDeleted() || !slices.ContainsFunc(s.live.addUpcoming(s.served), s.leaves) {
 		return
 	}
 
-	starting := g.listStarting(s.final)
-	if g.IsUnordered && len(starting) > 0 {
-		g.interruptService(s, ReasonUnordered, "it leaves its ready pods before the new pods are ready", "apply the other changes first")
+	starting := s.graph.listStarting(s.final)
+	if s.graph.IsUnordered && len(starting) > 0 {
+		s.graph.interruptService(s.service, ReasonUnordered, "it leaves its ready pods before the new pods are ready", "apply the other changes first")
 		return
 	}
-	if len(g.listProviders(s.final)) == 0 {
-		g.findEmptied(s)
+	if len(s.graph.listProviders(s.final)) == 0 {
+		s.graph.findEmptied(s.service)
 	}
 	if slices.ContainsFunc(starting, s.final.isForDiscovery) {
 		return
@@ -86,9 +93,9 @@ func (g *graph) delaySwitch(s *service, served []*version) {
 
 	for _, provider := range starting {
 		s.isDelayed = true
-		g.awaitProvider(s.node, provider)
+		rollout{s.node, s.graph}.awaitProvider(provider)
 		if annotation.SkipsWait(provider.Desired) {
-			g.warn(`%s leaves its old pods whether or not %s is ready, because of %s: "false"`, s.Key, provider.Key, api.AnnotationWait)
+			s.graph.warn(`%s leaves its old pods whether or not %s is ready, because of %s: "false"`, s.Key, provider.Key, api.AnnotationWait)
 		}
 	}
 }
@@ -108,9 +115,9 @@ func (s *service) leaves(v *version) bool {
 }
 
 // keepBackend keeps the rollout of a workload from emptying a Service that leads to it now.
-func (g *graph) keepBackend(s *service, workload *node, served []*version) {
+func (s serviceSwitch) keepBackend(workload *node) {
 	isEnding := func(v *version) bool { return v.workload == workload && !v.outlastsRollout }
-	if !slices.ContainsFunc(served, isEnding) || !workload.IsWritten && !workload.rolls() {
+	if !slices.ContainsFunc(s.served, isEnding) || !workload.IsWritten && !workload.rolls() {
 		return
 	}
 
@@ -118,35 +125,35 @@ func (g *graph) keepBackend(s *service, workload *node, served []*version) {
 	switch {
 	case workload.wantsPods() && staysBehind && s.live.selects(workload.next):
 	case workload.wantsPods() && staysBehind && s.bridge == nil:
-		g.buildBridge(s, served)
+		s.buildBridge()
 	case workload.wantsPods() && staysBehind:
 	case workload.wantsPods() && !workload.rolls():
 	case workload.isDeleted(): // see findRemovals
 	default:
-		g.holdBackend(s, workload)
+		s.holdBackend(workload)
 	}
 }
 
 // holdBackend lets the change that takes a workload out of a Service wait until nothing needs it there.
-func (g *graph) holdBackend(s *service, workload *node) {
+func (s serviceSwitch) holdBackend(workload *node) {
 	if s.isDelayed {
 		workload.follow(s.node, edge{isOptional: true})
 		return
 	}
 
-	for _, provider := range g.listStarting(s.final) {
+	for _, provider := range s.graph.listStarting(s.final) {
 		workload.follow(provider, edge{isStrict: true, isOptional: true})
 	}
-	if len(g.listProviders(s.final)) > 0 {
+	if len(s.graph.listProviders(s.final)) > 0 {
 		return
 	}
 
-	for _, c := range g.callers[s.Key] {
+	for _, c := range s.graph.callers[s.Key] {
 		if c.isRunning() && c.isEnding() && c.caller != workload && !c.caller.isDeleted() {
 			workload.outlast(c.caller)
 		}
 	}
-	g.findEmptied(s)
+	s.graph.findEmptied(s.service)
 }
 
 // findEmptied reports a Service that keeps its callers and is left without pods.

@@ -115,11 +115,7 @@ func (g *graph) listPodVersions(n *node) (versions []*version) {
 	return versions
 }
 
-func isServing(pod *corev1.Pod) bool {
-	return pod.DeletionTimestamp == nil && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-	})
-}
+func isServing(pod *corev1.Pod) bool { return pod.DeletionTimestamp == nil && podstate.IsReady(pod) }
 
 func (n *node) listVersions() []*version {
 	if n.next == nil {

@@ -22,14 +22,15 @@ type Widening struct {
 	IsForHooks bool
 }
 
-func (g *graph) collectWidenings() {
-	preparesWorkload := slices.ContainsFunc(g.workloads, func(n *node) bool { return n.isPrepared && len(n.running) > 0 })
-	for _, s := range g.serviceList {
+func listWidenings(services []*service, workloads []*node) (widenings []Widening) {
+	preparesWorkload := slices.ContainsFunc(workloads, func(n *node) bool { return n.isPrepared && len(n.running) > 0 })
+	for _, s := range services {
 		if (s.bridge != nil || s.widensPorts && !s.IsReplaced) && !s.isPrepared {
 			w := Widening{Key: s.Key, Bridge: s.bridge, AddsPorts: s.widensPorts, IsForHooks: s.isForHooks || preparesWorkload}
-			g.result.Widenings = append(g.result.Widenings, w)
+			widenings = append(widenings, w)
 		}
 	}
+	return widenings
 }
 
 // widen returns the form that a Service has until its switch. It is nil for a new Service.
@@ -44,9 +45,9 @@ func (s *service) widen() *form {
 }
 
 // buildBridge gives a Service a selector for just the pods that it selects now and their successors.
-func (g *graph) buildBridge(s *service, served []*version) {
-	wanted := slices.Clone(served)
-	for _, workload := range listWorkloads(served) {
+func (s serviceSwitch) buildBridge() {
+	wanted := slices.Clone(s.served)
+	for _, workload := range listWorkloads(s.served) {
 		if workload.wantsPods() && (s.isDeleted() || s.final.selects(workload.next)) {
 			wanted = append(wanted, workload.next)
 		}
@@ -67,9 +68,9 @@ func (g *graph) buildBridge(s *service, served []*version) {
 	isStranger := func(v *version) bool {
 		return !slices.Contains(listWorkloads(wanted), v.workload) && !s.live.selects(v) && !s.final.selects(v)
 	}
-	if widened := s.widen(); len(widened.Spec.Selector) == 0 || s.IsReplaced || slices.ContainsFunc(g.listSelected(widened), isStranger) {
+	if widened := s.widen(); len(widened.Spec.Selector) == 0 || s.IsReplaced || slices.ContainsFunc(s.graph.listSelected(widened), isStranger) {
 		s.bridge = nil
-		g.interruptService(s, ReasonNoOverlap, fmt.Sprintf("it leaves the old pods of %s before the new pods are ready, because no selector matches only the old pods", served[0].workload.Key),
+		s.graph.interruptService(s.service, ReasonNoOverlap, fmt.Sprintf("it leaves the old pods of %s before the new pods are ready, because no selector matches only the old pods", s.served[0].workload.Key),
 			"give the pods a label that stays")
 	}
 }
