@@ -20,8 +20,8 @@ import (
 )
 
 // namesRouter reports whether the settings say who serves Ingresses and routes.
-func (c *compiler) namesRouter() bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(c.Settings.Callers)), func(caller render.Caller) bool { return caller.Routes })
+func (b *policyBuilder) namesRouter() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(b.Settings.Callers)), func(caller render.Caller) bool { return caller.Routes })
 }
 
 // nameCallerPolicy returns a name that also tells plans whether the caller serves routes.
@@ -53,9 +53,9 @@ func isTarget(t render.CallerTarget, k object.Key) bool {
 }
 
 // allowCallers admits the callers of the settings to a Service.
-func (c *compiler) allowCallers(k object.Key, service *corev1.Service, published publication) {
-	for _, name := range slices.Sorted(maps.Keys(c.Settings.Callers)) {
-		caller := c.Settings.Callers[name]
+func (b *policyBuilder) allowCallers(k object.Key, service *corev1.Service, published publication) {
+	for _, name := range slices.Sorted(maps.Keys(b.Settings.Callers)) {
+		caller := b.Settings.Callers[name]
 
 		var references []reference.Reference
 		if caller.Routes {
@@ -68,27 +68,25 @@ func (c *compiler) allowCallers(k object.Key, service *corev1.Service, published
 		}
 
 		p := policy{cause: k, name: nameCallerPolicy(name, caller, k.Name)}
-		c.admit(p, listCallerPeers(caller), service, c.selectReferencedPorts(service, references))
+		b.admit(p, listCallerPeers(caller), service, b.workloads.selectReferencedPorts(service, references))
 	}
 }
 
 // allowCallersToWorkloads admits the callers to ports of pods, and reports the targets that do not exist.
-func (c *compiler) allowCallersToWorkloads() {
-	for _, name := range slices.Sorted(maps.Keys(c.Settings.Callers)) {
-		caller := c.Settings.Callers[name]
+func (b *policyBuilder) allowCallersToWorkloads() {
+	for _, name := range slices.Sorted(maps.Keys(b.Settings.Callers)) {
+		caller := b.Settings.Callers[name]
 		for _, t := range caller.To {
-			c.checkCallerTarget(name, t)
+			b.checkCallerTarget(name, t)
 		}
 
-		for _, namespace := range c.listNamespaces() {
-			for _, w := range c.workloads[namespace] {
-				c.allowCallerToWorkload(name, caller, w)
-			}
+		for _, w := range b.workloads.list() {
+			b.allowCallerToWorkload(name, caller, w)
 		}
 	}
 }
 
-func (c *compiler) allowCallerToWorkload(name string, caller render.Caller, w workload) {
+func (b *policyBuilder) allowCallerToWorkload(name string, caller render.Caller, w workload) {
 	var ports []corev1.ServicePort
 	for _, t := range caller.To {
 		if isTarget(t, w.key) {
@@ -99,19 +97,19 @@ func (c *compiler) allowCallerToWorkload(name string, caller render.Caller, w wo
 		return
 	}
 
-	c.addPolicy(policy{
+	b.addPolicy(policy{
 		cause: w.key, namespace: w.key.Namespace, name: nameCallerPolicy(name, caller, "pods."+w.formatName()), pods: w.selectPods(),
 		ingress: []ingressRule{{From: listCallerPeers(caller), Ports: listTargetPorts(ports)}},
 	})
 }
 
-func (c *compiler) checkCallerTarget(name string, t render.CallerTarget) {
+func (b *policyBuilder) checkCallerTarget(name string, t render.CallerTarget) {
 	problem := "names no workload of the release"
 	if t.Kind == "" {
 		problem = "names no Service that leads to pods of the release"
 	}
 
-	for _, d := range c.documents {
+	for _, d := range b.documents {
 		k := d.Object.Key()
 		if !isTarget(t, k) {
 			continue
@@ -120,17 +118,17 @@ func (c *compiler) checkCallerTarget(name string, t render.CallerTarget) {
 			return
 		}
 
-		service := access.Find[corev1.Service](c.state, k)
-		if t.Kind != "" || !c.isServed(service) {
+		service := access.Find[corev1.Service](b.state, k)
+		if t.Kind != "" || !b.workloads.isServed(service) {
 			continue
 		}
-		if len(c.selectReferencedPorts(service, []reference.Reference{{Port: t.Port}})) > 0 {
+		if len(b.workloads.selectReferencedPorts(service, []reference.Reference{{Port: t.Port}})) > 0 {
 			return
 		}
 		problem = fmt.Sprintf("names a port that %s does not have", k)
 	}
 
-	c.errs = append(c.errs, diag.Diagnostic{
+	b.errs = append(b.errs, diag.Diagnostic{
 		Code: codeCompile, Pos: t.Pos, Path: "kubernetes.callers." + name + ".to", Message: fmt.Sprintf("%q %s", t, problem),
 		Hint: "correct it, or move the caller to the environments that have its target",
 	})

@@ -46,12 +46,21 @@ func parseServiceName(name string) object.Key {
 	return api.Service.Key(namespace, name)
 }
 
+// dnsFinder finds where the release's pods resolve names.
+type dnsFinder struct {
+	*compiler
+	workloads    *workloadIndex
+	ports        *portFinder
+	services     *serviceLoader
+	dependencies *edgeResolver
+}
+
 // findResolvers returns the rules that let every pod resolve names: one for the DNS
 // Service, and one for a cache on the nodes if there is one. It returns nil after
 // reporting an error.
-func (c *compiler) findResolvers() []egressRule {
-	before := len(c.errs)
-	service, isAssumed := c.findDNS()
+func (f *dnsFinder) findResolvers() []egressRule {
+	before := len(f.errs)
+	service, isAssumed := f.findDNS()
 	if service == nil {
 		return nil
 	}
@@ -59,15 +68,15 @@ func (c *compiler) findResolvers() []egressRule {
 	k := api.Service.Key(service.Namespace, service.Name)
 	ports := slices.DeleteFunc(slices.Clone(service.Spec.Ports), func(p corev1.ServicePort) bool { return p.Port != dnsPort })
 	if !slices.ContainsFunc(ports, func(p corev1.ServicePort) bool { return p.Protocol == corev1.ProtocolUDP }) {
-		c.rejectDNS("the DNS Service " + service.Namespace + "/" + service.Name + " has no port 53/UDP")
+		f.rejectDNS("the DNS Service " + service.Namespace + "/" + service.Name + " has no port 53/UDP")
 		return nil
 	}
-	if len(c.findBackends(service)) > 0 && !c.isOfferedToAll(service) {
-		c.reject(k, "give it an Offer with visibility public", "is the cluster's DNS Service, and the release's policies would close it to all other pods")
+	if len(f.workloads.findBackends(service)) > 0 && !f.isOfferedToAll(service) {
+		f.reject(k, "give it an Offer with visibility public", "is the cluster's DNS Service, and the release's policies would close it to all other pods")
 	}
 
-	rules := []egressRule{{To: c.listPeers(k, service), Ports: c.listPodPorts(service, ports)}}
-	caches, isKnown := c.findNodeCaches(service)
+	rules := []egressRule{{To: f.services.listPeers(k, service), Ports: f.ports.listPodPorts(service, ports)}}
+	caches, isKnown := f.findNodeCaches(service)
 	if len(caches) > 0 {
 		both := []corev1.ServicePort{{Port: dnsPort, Protocol: corev1.ProtocolUDP}, {Port: dnsPort}}
 		rules = append(rules, egressRule{To: caches, Ports: listTargetPorts(both)})
@@ -75,34 +84,34 @@ func (c *compiler) findResolvers() []egressRule {
 
 	// Someone with more rights may have applied the release before.
 	if !isKnown {
-		applied := c.readAppliedResolvers()
+		applied := f.readAppliedResolvers()
 		if isAssumed && len(applied) > 0 && leadsToNamespace(applied[0], service.Namespace) {
 			rules[0] = applied[0]
 		}
 		rules = append(rules, applied[min(1, len(applied)):]...)
 	}
 
-	c.checkOwnResolvers(service, rules)
-	if len(c.errs) > before {
+	f.checkOwnResolvers(service, rules)
+	if len(f.errs) > before {
 		return nil
 	}
 	return rules
 }
 
 // findDNS returns the cluster's DNS Service, or nil after reporting an error.
-func (c *compiler) findDNS() (_ *corev1.Service, isAssumed bool) {
+func (f *dnsFinder) findDNS() (_ *corev1.Service, isAssumed bool) {
 	names := dnsNames
-	if c.Settings.DNS != "" {
-		names = []string{c.Settings.DNS}
+	if f.Settings.DNS != "" {
+		names = []string{f.Settings.DNS}
 	}
 
 	for _, name := range names {
-		if _, isDescribed := c.Settings.Services[name]; isDescribed || c.has(parseServiceName(name)) {
-			return c.loadDNS(name), false
+		if _, isDescribed := f.services.described[name]; isDescribed || f.has(parseServiceName(name)) {
+			return f.loadDNS(name), false
 		}
 	}
-	if c.Facts.IsOffline() {
-		return c.loadDNS(names[0]), false
+	if f.Facts.IsOffline() {
+		return f.loadDNS(names[0]), false
 	}
 
 	var keys []object.Key
@@ -110,70 +119,70 @@ func (c *compiler) findDNS() (_ *corev1.Service, isAssumed bool) {
 		keys = append(keys, parseServiceName(name))
 	}
 
-	found := c.Facts.FindDNS(keys, c.Settings.DNS == "")
+	found := f.Facts.FindDNS(keys, f.Settings.DNS == "")
 	switch {
 	case found.Value != nil:
 		return found.Value, false
 	case found.IsKnown():
-		return c.reportMissingDNS(), false
-	case c.Settings.DNS != "":
-		return c.loadDNS(c.Settings.DNS), true
+		return f.reportMissingDNS(), false
+	case f.Settings.DNS != "":
+		return f.loadDNS(f.Settings.DNS), true
 	}
-	return c.assumeDNS(), true
+	return f.assumeDNS(), true
 }
 
 // loadDNS returns a Service from the documents or the settings, or the usual one of that name.
-func (c *compiler) loadDNS(name string) *corev1.Service {
+func (f *dnsFinder) loadDNS(name string) *corev1.Service {
 	k := parseServiceName(name)
-	if c.needsCluster(k) {
+	if f.services.needsCluster(k) {
 		k = parseServiceName(defaultDNS)
 	}
-	if !c.loadService(k, k) {
+	if !f.services.loadService(k, k) {
 		return nil
 	}
-	return access.Find[corev1.Service](c.state, k)
+	return access.Find[corev1.Service](f.state, k)
 }
 
-func (c *compiler) assumeDNS() *corev1.Service {
+func (f *dnsFinder) assumeDNS() *corev1.Service {
 	name := defaultDNS
-	if c.Facts.IsOpenShift() {
+	if f.Facts.IsOpenShift() {
 		name = openShiftDNS
 	}
 
-	c.warn("you may not read the cluster's DNS Service, so it is unknown whether the policies leave DNS open; "+
+	f.warn("you may not read the cluster's DNS Service, so it is unknown whether the policies leave DNS open; "+
 		"if it is %s and the nodes have no cache, set kubernetes.dns to that, and otherwise describe it in kubernetes.services", name)
-	return c.loadDNS(name)
+	return f.loadDNS(name)
 }
 
 // reportMissingDNS returns the usual Service for a cluster that has no DNS to cut off yet.
-func (c *compiler) reportMissingDNS() *corev1.Service {
-	missing := "the DNS Service " + c.Settings.DNS + " does not exist"
-	if c.Settings.DNS == "" {
+func (f *dnsFinder) reportMissingDNS() *corev1.Service {
+	missing := "the DNS Service " + f.Settings.DNS + " does not exist"
+	if f.Settings.DNS == "" {
 		missing = "the cluster has no DNS Service with a usual name, such as " + defaultDNS
 	}
 
-	if c.Settings.DNS != "" || c.Facts.MayRunPods() {
-		c.rejectDNS(missing)
+	if f.Settings.DNS != "" || f.Facts.MayRunPods() {
+		f.rejectDNS(missing)
 		return nil
 	}
-	c.warn("%s; set kubernetes.dns before the cluster has nodes", missing)
-	return c.loadDNS(defaultDNS)
+	f.warn("%s; set kubernetes.dns before the cluster has nodes", missing)
+	return f.loadDNS(defaultDNS)
 }
 
-func (c *compiler) rejectDNS(reason string) {
-	c.errs = append(c.errs, diag.Diagnostic{Code: codeCompile, Message: reason + ", so the policies would cut off DNS", Hint: hintNameDNS})
+func (f *dnsFinder) rejectDNS(reason string) {
+	f.errs = append(f.errs, diag.Diagnostic{Code: codeCompile, Message: reason + ", so the policies would cut off DNS", Hint: hintNameDNS})
 }
 
-func (c *compiler) isOfferedToAll(service *corev1.Service) bool {
-	offer := access.FindOffer(c.state, service.Namespace, service.Name)
+func (f *dnsFinder) isOfferedToAll(service *corev1.Service) bool {
+	offer := access.FindOffer(f.state, service.Namespace, service.Name)
 	return offer != nil && slices.Contains(offer.Spec.Visibility, "public")
 }
 
 // findNodeCaches returns where NodeLocal DNSCache answers. On the host network, it answers
 // on its addresses, which include the DNS Service's untranslated one. Otherwise the network
 // plugin redirects queries to its pods.
-func (c *compiler) findNodeCaches(dns *corev1.Service) (peers []peer, isKnown bool) {
-	caches := c.Facts.ListNodeCaches()
+func (f *dnsFinder) findNodeCaches(dns *corev1.Service) (peers []peer, isKnown bool) {
+	caches := f.Facts.ListNodeCaches()
 	for _, cache := range caches.Value {
 		for _, text := range slices.Concat(cache.Addresses, dns.Spec.ClusterIPs) {
 			address, err := netip.ParseAddr(text)
@@ -210,8 +219,8 @@ func (c *compiler) readAppliedDefault(namespace string) object.Object {
 }
 
 // readAppliedResolvers returns the rules for DNS that the release has in the cluster.
-func (c *compiler) readAppliedResolvers() []egressRule {
-	o := c.readAppliedDefault(c.listNamespaces()[0])
+func (f *dnsFinder) readAppliedResolvers() []egressRule {
+	o := f.readAppliedDefault(f.workloads.listNamespaces()[0])
 	if o.IsZero() {
 		return nil
 	}
@@ -238,7 +247,7 @@ func isResolverRule(rule egressRule) bool {
 }
 
 // checkOwnResolvers reports the pods that use a resolver which they may not reach.
-func (c *compiler) checkOwnResolvers(dns *corev1.Service, rules []egressRule) {
+func (f *dnsFinder) checkOwnResolvers(dns *corev1.Service, rules []egressRule) {
 	const hint = `declare the resolver as an external dependency on port 53/UDP, or remove dnsPolicy`
 
 	isOpen := func(text string) bool {
@@ -249,30 +258,17 @@ func (c *compiler) checkOwnResolvers(dns *corev1.Service, rules []egressRule) {
 		return err != nil || address.IsLoopback() || slices.Contains(dns.Spec.ClusterIPs, text) || slices.ContainsFunc(rules, holds)
 	}
 
-	for _, namespace := range c.listNamespaces() {
-		for _, w := range c.workloads[namespace] {
-			hasOwn := w.spec.DNSPolicy == corev1.DNSNone && w.spec.DNSConfig != nil
-			switch {
-			case w.spec.HostNetwork || c.declaresResolver(w):
-			case w.spec.DNSPolicy == corev1.DNSDefault:
-				c.reject(w.key, hint, "uses its node's resolver, so the policies would cut off its DNS")
-			case !hasOwn || slices.ContainsFunc(w.spec.DNSConfig.Nameservers, isOpen):
-			case len(dns.Spec.ClusterIPs) == 0:
-				c.warn("the policies cut off the DNS of %s, unless its name server is the cluster's; %s", w.key, hint)
-			default:
-				c.reject(w.key, hint, "uses the name server %s, so the policies would cut off its DNS", strings.Join(w.spec.DNSConfig.Nameservers, ", "))
-			}
+	for _, w := range f.workloads.list() {
+		hasOwn := w.spec.DNSPolicy == corev1.DNSNone && w.spec.DNSConfig != nil
+		switch {
+		case w.spec.HostNetwork || f.dependencies.declaresResolver(w):
+		case w.spec.DNSPolicy == corev1.DNSDefault:
+			f.reject(w.key, hint, "uses its node's resolver, so the policies would cut off its DNS")
+		case !hasOwn || slices.ContainsFunc(w.spec.DNSConfig.Nameservers, isOpen):
+		case len(dns.Spec.ClusterIPs) == 0:
+			f.warn("the policies cut off the DNS of %s, unless its name server is the cluster's; %s", w.key, hint)
+		default:
+			f.reject(w.key, hint, "uses the name server %s, so the policies would cut off its DNS", strings.Join(w.spec.DNSConfig.Nameservers, ", "))
 		}
 	}
-}
-
-// declaresResolver reports whether a workload has a Dependency on any port 53.
-func (c *compiler) declaresResolver(w workload) bool {
-	isExternal := func(t api.ExternalTarget) bool { return t.AllPorts || slices.Contains(t.Ports, dnsPort) }
-	isService := func(p corev1.ServicePort) bool { return p.Port == dnsPort }
-	isUnresolved := func(d *api.Dependency) bool { return access.ConsumerKey(d) == w.key }
-
-	return slices.ContainsFunc(c.unresolved, isUnresolved) || slices.ContainsFunc(c.edges, func(e edge) bool {
-		return access.ConsumerKey(e.Dependency) == w.key && (slices.ContainsFunc(e.External, isExternal) || slices.ContainsFunc(e.Ports, isService))
-	})
 }

@@ -16,8 +16,14 @@ import (
 	"github.com/writ-dev/writ/render"
 )
 
+// externalBuilder completes the policies for targets outside the cluster.
+type externalBuilder struct {
+	*policyWriter
+	resolvers []egressRule
+}
+
 // allowExternal completes the policy for one host or range, with a target for each protocol or port.
-func (c *compiler) allowExternal(p policy, targets []api.ExternalTarget, resolvers []egressRule) {
+func (b *externalBuilder) allowExternal(p policy, targets []api.ExternalTarget) {
 	var ports []port
 	for _, t := range targets {
 		protocol := cmp.Or(corev1.Protocol(t.Protocol), corev1.ProtocolTCP)
@@ -32,35 +38,35 @@ func (c *compiler) allowExternal(p policy, targets []api.ExternalTarget, resolve
 	switch {
 	case host == "":
 	case host == api.AnyPublicHost:
-		c.allowPublicHosts(p, ports)
+		b.allowPublicHosts(p, ports)
 		return
-	case c.Settings.Hosts == render.HostsCilium:
-		c.allowHost(p, host, ports, resolvers)
+	case b.Settings.Hosts == render.HostsCilium:
+		b.allowHost(p, host, ports)
 		return
-	case c.Settings.Hosts == render.HostsAnyAddress:
+	case b.Settings.Hosts == render.HostsAnyAddress:
 		cidr = allIPv4.String()
-		c.warn("%s opens its ports to every external address, not only to %s, because kubernetes.hosts is any-address", p.cause, host)
+		b.warn("%s opens its ports to every external address, not only to %s, because kubernetes.hosts is any-address", p.cause, host)
 	default:
-		c.reject(p.cause, "declare a CIDR, or set kubernetes.hosts in "+render.ProjectFile+": cilium, or any-address to open the port to every external address",
+		b.reject(p.cause, "declare a CIDR, or set kubernetes.hosts in "+render.ProjectFile+": cilium, or any-address to open the port to every external address",
 			"a NetworkPolicy cannot name the host %s", host)
 		return
 	}
 	prefix, err := netip.ParsePrefix(cidr)
 	if err != nil {
-		c.reject(p.cause, "write a range such as 192.0.2.0/24", "%v", err)
+		b.reject(p.cause, "write a range such as 192.0.2.0/24", "%v", err)
 		return
 	}
-	if prefix.Bits() <= 16 && c.Settings.ClusterCIDRs == nil {
-		c.warn("%s may include the cluster's own pods and nodes; list their ranges in kubernetes.clusterCIDRs", prefix)
+	if prefix.Bits() <= 16 && b.Settings.ClusterCIDRs == nil {
+		b.warn("%s may include the cluster's own pods and nodes; list their ranges in kubernetes.clusterCIDRs", prefix)
 	}
 
 	reserved := api.Networks{}.ListReserved()
-	rule := egressRule{To: []peer{c.selectExternal(p.cause, prefix, reserved)}, Ports: ports}
+	rule := egressRule{To: []peer{b.selectExternal(p.cause, prefix, reserved)}, Ports: ports}
 	if prefix.Bits() == 0 {
-		rule.To = append(rule.To, c.selectExternal(p.cause, globalIPv6, reserved))
+		rule.To = append(rule.To, b.selectExternal(p.cause, globalIPv6, reserved))
 	}
 	p.egress = []egressRule{rule}
-	c.addPolicy(p)
+	b.addPolicy(p)
 }
 
 var allIPv4 = netip.MustParsePrefix("0.0.0.0/0")
@@ -70,8 +76,8 @@ var allIPv4 = netip.MustParsePrefix("0.0.0.0/0")
 var globalIPv6 = netip.MustParsePrefix("2000::/3")
 
 // selectExternal returns a range without the cluster's own and the reserved addresses.
-func (c *compiler) selectExternal(cause object.Key, prefix netip.Prefix, reserved []api.ReservedRange) peer {
-	excluded := slices.Clone(c.Settings.ClusterCIDRs)
+func (b *externalBuilder) selectExternal(cause object.Key, prefix netip.Prefix, reserved []api.ReservedRange) peer {
+	excluded := slices.Clone(b.Settings.ClusterCIDRs)
 	for _, r := range reserved {
 		excluded = append(excluded, r.Prefix)
 	}
@@ -79,7 +85,7 @@ func (c *compiler) selectExternal(cause object.Key, prefix netip.Prefix, reserve
 	block := &networkingv1.IPBlock{CIDR: prefix.String()}
 	for _, r := range excluded {
 		if r.Overlaps(prefix) && r.Bits() <= prefix.Bits() {
-			c.reject(cause, "depend on a Service, or correct kubernetes.clusterCIDRs", "%s is inside the reserved range %s", prefix, r)
+			b.reject(cause, "depend on a Service, or correct kubernetes.clusterCIDRs", "%s is inside the reserved range %s", prefix, r)
 		} else if r.Overlaps(prefix) && !slices.Contains(block.Except, r.String()) {
 			block.Except = append(block.Except, r.String())
 		}
@@ -135,7 +141,7 @@ func convertPorts(ports []port) []ciliumPorts {
 const wildcardDepth = 4
 
 // allowHost also sends DNS through Cilium's proxy, which is how it learns the addresses.
-func (c *compiler) allowHost(p policy, host string, ports []port, resolvers []egressRule) {
+func (b *externalBuilder) allowHost(p policy, host string, ports []port) {
 	names := []ciliumName{{MatchName: host}}
 	if host[0] == '*' {
 		for names = nil; len(names) < wildcardDepth; host = "*." + host {
@@ -143,12 +149,12 @@ func (c *compiler) allowHost(p policy, host string, ports []port, resolvers []eg
 		}
 	}
 	rules := []ciliumRule{{ToFQDNs: names, ToPorts: convertPorts(ports)}}
-	for _, resolver := range resolvers {
+	for _, resolver := range b.resolvers {
 		for _, to := range resolver.To {
 			rules = append(rules, buildDNSProxyRule(to, resolver.Ports))
 		}
 	}
-	c.addCiliumPolicy(p, rules)
+	b.addCiliumPolicy(p, rules)
 }
 
 func buildDNSProxyRule(to peer, ports []port) ciliumRule {
@@ -164,8 +170,72 @@ func buildDNSProxyRule(to peer, ports []port) ciliumRule {
 	return rule
 }
 
-func (c *compiler) addCiliumPolicy(p policy, rules []ciliumRule) {
-	typed := &ciliumPolicy{Metadata: c.buildMeta(p)}
-	typed.Spec.EndpointSelector.MatchLabels, typed.Spec.Egress = labels.Merge(p.pods, c.selectRelease()), rules
-	generate(c, p.cause, CiliumPolicyKind, typed)
+func (w *policyWriter) addCiliumPolicy(p policy, rules []ciliumRule) {
+	typed := &ciliumPolicy{Metadata: w.buildMeta(p)}
+	typed.Spec.EndpointSelector.MatchLabels, typed.Spec.Egress = labels.Merge(p.pods, w.selectRelease()), rules
+	generate(w.compiler, p.cause, CiliumPolicyKind, typed)
+}
+
+// allowPublicHosts completes the policy for any public host. It names only addresses, so
+// it does not matter what a name resolves to.
+func (b *externalBuilder) allowPublicHosts(p policy, ports []port) {
+	excluded := append(api.Networks{}.ListNonPublic(nil), b.listPublicNodeRanges(p)...)
+	ipv4, ipv6 := b.selectExternal(p.cause, allIPv4, excluded), b.selectExternal(p.cause, globalIPv6, excluded)
+
+	if b.Settings.Hosts == render.HostsCilium {
+		b.addCiliumPolicy(p, []ciliumRule{{ToCIDRSet: []networkingv1.IPBlock{*ipv4.IPBlock, *ipv6.IPBlock}, ToPorts: convertPorts(ports)}})
+		return
+	}
+	p.egress = []egressRule{{To: []peer{ipv4, ipv6}, Ports: ports}}
+	b.addPolicy(p)
+}
+
+// listPublicNodeRanges returns the addresses and pod ranges of nodes that would pass for
+// public, because kubernetes.clusterCIDRs lacks them.
+func (b *externalBuilder) listPublicNodeRanges(p policy) (ranges []api.ReservedRange) {
+	nodes := b.Facts.List(api.Node, "")
+	if !nodes.IsKnown() {
+		b.warn("%s opens any public host, and the addresses of the nodes are unknown; if they are public, kubernetes.clusterCIDRs must list them", p.cause)
+		return nil
+	}
+
+	var prefixes []netip.Prefix
+	for _, o := range nodes.Value {
+		node, err := api.Decode[corev1.Node](o)
+		if err != nil {
+			b.reject(p.cause, "", "%v", err)
+			return nil
+		}
+		prefixes = append(prefixes, listNodePrefixes(node)...)
+	}
+	slices.SortFunc(prefixes, netip.Prefix.Compare)
+
+	for _, prefix := range slices.Compact(prefixes) {
+		_, isNonPublic := api.Networks{}.FindNonPublic(prefix.Addr(), nil)
+		isListed := slices.ContainsFunc(b.Settings.ClusterCIDRs, func(own netip.Prefix) bool {
+			return own.Contains(prefix.Addr()) && own.Bits() <= prefix.Bits()
+		})
+		if !isNonPublic && !isListed {
+			ranges = append(ranges, api.ReservedRange{Prefix: prefix})
+		}
+	}
+	if len(ranges) > 0 {
+		b.warn("%s leaves out the public addresses of today's nodes, such as %s, but not of nodes that join before the next apply; list their ranges in kubernetes.clusterCIDRs",
+			p.cause, ranges[0].Prefix)
+	}
+	return ranges
+}
+
+func listNodePrefixes(node *corev1.Node) (prefixes []netip.Prefix) {
+	for _, address := range node.Status.Addresses {
+		if ip, err := netip.ParseAddr(address.Address); err == nil { // the others are host names
+			prefixes = append(prefixes, netip.PrefixFrom(ip, ip.BitLen()))
+		}
+	}
+	for _, cidr := range node.Spec.PodCIDRs {
+		if prefix, err := netip.ParsePrefix(cidr); err == nil {
+			prefixes = append(prefixes, prefix)
+		}
+	}
+	return prefixes
 }

@@ -188,9 +188,9 @@ func IsDefaultPolicy(o object.Object) bool {
 	return IsPolicy(o) && strings.HasPrefix(o.Name(), defaultPolicy)
 }
 
-func (c *compiler) listGrants(d *api.Dependency) (grants []grant) {
+func listGrants(s access.State, d *api.Dependency) (grants []grant) {
 	var targets []string
-	for _, e := range access.ExternalTargets(c.state, d) {
+	for _, e := range access.ExternalTargets(s, d) {
 		targets = append(targets, e.Destinations()...)
 	}
 	if t := d.TargetService(); len(targets) == 0 && t != nil {
@@ -212,4 +212,67 @@ func (c *compiler) listGrants(d *api.Dependency) (grants []grant) {
 func Isolates(policy, o object.Object) bool {
 	t, _ := api.PodTemplate(o)
 	return t != nil && o.Namespace() == policy.Namespace() && t.Labels[labelRelease] == policy.Meta().Labels[labelRelease]
+}
+
+// LabelUnenforced marks a workload that has no policies, and lists its Dependencies on other
+// releases in an annotation instead. The plans of those releases then know that it calls them.
+const LabelUnenforced = "writ.dev/workload-dependencies"
+
+// UnenforcedKinds can have LabelUnenforced. A Job cannot, since a change would run it again.
+var UnenforcedKinds = []api.Kind{api.Deployment, api.StatefulSet, api.DaemonSet, api.CronJob}
+
+func markUnenforced(c *compiler) {
+	grants := map[object.Key][]grant{}
+	for _, d := range access.ListDependencies(c.state, "") {
+		if service := access.FindDestination(c.state, d).Key; service.Name != "" && !c.has(service) {
+			grants[access.ConsumerKey(d)] = append(grants[access.ConsumerKey(d)], listGrants(c.state, d)...)
+		}
+	}
+
+	for _, kind := range UnenforcedKinds {
+		for o := range c.state.List(kind.Group, kind.Kind, "") {
+			if len(grants[o.Key()]) == 0 {
+				continue
+			}
+
+			text, _ := json.Marshal(grants[o.Key()]) // strings always encode
+			c.edit(o.Key(), func(tree map[string]any) {
+				descend(tree, "metadata.labels")[LabelUnenforced] = "unenforced"
+				descend(tree, "metadata.annotations")[annotationGrants] = string(text)
+			})
+		}
+	}
+}
+
+func readUnenforced(workload object.Object) (grants []grant) {
+	if !workload.IsZero() && workload.Meta().Labels[LabelUnenforced] != "" {
+		_ = json.Unmarshal([]byte(workload.Meta().Annotations[annotationGrants]), &grants) // a damaged one declares nothing
+	}
+	return grants
+}
+
+// ListUnenforced returns the connections that a workload with LabelUnenforced declares.
+func ListUnenforced(s access.State, outlook *access.Outlook, workload object.Object) (all []access.Connection) {
+	for _, g := range readUnenforced(workload) {
+		var to access.Destination
+		declared := parseTarget(g.Target, &to)
+		to.Service = access.Find[corev1.Service](s, to.Key)
+		if to.Service != nil {
+			to.Ports = access.SelectPorts(to.Service, declared)
+		}
+
+		base := access.Connection{Namespace: workload.Namespace(), Consumer: workload.Kind() + "/" + workload.Name(), Source: workload.Key()}
+		all = append(all, outlook.Connect(base, declared, to)...)
+	}
+	return all
+}
+
+// ListUnenforcedNamespaces returns the namespaces of the Services that a workload with LabelUnenforced declares.
+func ListUnenforcedNamespaces(workload object.Object) (namespaces []string) {
+	for _, g := range readUnenforced(workload) {
+		var to access.Destination
+		parseTarget(g.Target, &to)
+		namespaces = append(namespaces, to.Key.Namespace)
+	}
+	return namespaces
 }

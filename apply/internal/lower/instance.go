@@ -37,7 +37,7 @@ func IsRetained(o object.Object) bool {
 }
 
 // expandBlueprints adds the objects of every instance.
-func (c *compiler) expandBlueprints() {
+func expandBlueprints(c *compiler) {
 	c.indexState()
 	isExpanded := map[object.Key]bool{}
 	for _, d := range access.ListDeclarations(c.state, "") {
@@ -49,7 +49,7 @@ func (c *compiler) expandBlueprints() {
 		for _, p := range provisions {
 			if !isExpanded[p.Declaration.Key()] {
 				isExpanded[p.Declaration.Key()] = true
-				c.addInstance(d.Source(), p)
+				addInstance(c, d.Source(), p)
 			}
 		}
 	}
@@ -70,7 +70,7 @@ func (c *compiler) reportClassProblems(k object.Key, problems []api.Problem) {
 	}
 }
 
-func (c *compiler) addInstance(cause object.Key, p access.Provision) {
+func addInstance(c *compiler, cause object.Key, p access.Provision) {
 	for _, o := range p.Objects {
 		o, err := p.Declaration.MarkOffer(o, nil)
 		if err != nil {

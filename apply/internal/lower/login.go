@@ -43,7 +43,7 @@ func NewLogin(b *api.ExistingBinding) (login Login) {
 }
 
 // recordLogin notes on a binding's Secret what its pods read from another one.
-func (c *compiler) recordLogin(d *api.Dependency, variables map[string]binding.Value, secret string) {
+func (b *binder) recordLogin(d *api.Dependency, variables map[string]binding.Value, secret string) {
 	login := NewLogin(d.Spec.Binding)
 	for _, v := range variables {
 		for _, part := range v {
@@ -55,10 +55,10 @@ func (c *compiler) recordLogin(d *api.Dependency, variables map[string]binding.V
 	login.URLKeys = slices.Compact(slices.Sorted(slices.Values(login.URLKeys)))
 
 	k := api.Secret.Key(d.Namespace, secret)
-	c.documents[c.index[k]].Origin.Pos = c.findOrigin(keyOf(d)).Field(binding.SecretPath)
+	b.documents[b.index[k]].Origin.Pos = b.findOrigin(keyOf(d)).Field(binding.SecretPath)
 
 	text, _ := json.Marshal(login) // it holds only strings
-	c.edit(k, func(tree map[string]any) {
+	b.edit(k, func(tree map[string]any) {
 		descend(tree, "metadata.annotations")[annotationLogin] = string(text)
 	})
 }
@@ -135,7 +135,6 @@ func HoldsDataOf(o, binding object.Object) bool {
 func ParseConsumer(text string) object.Key {
 	namespace, rest, _ := strings.Cut(text, "/")
 	kind, name, _ := strings.Cut(rest, "/")
-	d := &api.Dependency{Spec: api.DependencySpec{Consumer: api.WorkloadReference{Kind: kind, Name: name}}}
-	d.Namespace = namespace
+	d := &api.Dependency{Namespace: namespace, Spec: api.DependencySpec{Consumer: api.WorkloadReference{Kind: kind, Name: name}}}
 	return access.ConsumerKey(d)
 }

@@ -89,17 +89,9 @@ func (c *compiler) run(documents []render.Document) (_ []render.Document, errs d
 	for _, d := range documents {
 		c.add(d)
 	}
-	steps := []func(){c.expandBlueprints, c.labelPods, c.narrowServices, c.describeOperators, c.resolveEdges, c.bindConsumers}
-	switch c.Settings.Dependencies {
-	case render.DependenciesEnforce:
-		steps = append(steps, c.buildPolicies)
-	case render.DependenciesProvision:
-		c.warn("declared dependencies are not enforced, because kubernetes.dependencies is provision")
-		steps = append(steps, c.markUnenforced)
-	default:
-		steps = []func(){c.warnOfSkipped, c.describeOperators, c.resolveBoundEdges, c.bindConsumers}
-	}
-	for _, step := range append(steps, c.compileBatchTier, func() { c.compileMonitors(len(documents)) }, c.compileWorkflows, c.warnOfLogins) {
+
+	dependencies := &edgeResolver{compiler: c, services: &serviceLoader{compiler: c}}
+	for _, step := range c.listSteps(dependencies, len(documents)) {
 		if step(); len(errs) == 0 {
 			errs = slices.Clip(c.errs)
 		}
@@ -109,32 +101,53 @@ func (c *compiler) run(documents []render.Document) (_ []render.Document, errs d
 	}
 	if len(c.documents) > len(documents) {
 		c.pinNamespaces()
-		c.assignWaves(len(documents))
+		assignWaves(c, len(documents), dependencies.edges)
 	}
 	return slices.DeleteFunc(c.documents, func(d render.Document) bool { return IsDeclaration(d.Object) }), errs
 }
 
+// listSteps connects the parts of a compilation. The first written documents are the user's.
+func (c *compiler) listSteps(dependencies *edgeResolver, written int) []func() {
+	services := dependencies.services
+	workloads := &workloadIndex{compiler: c}
+	bindings := &binder{c, workloads, dependencies, map[object.Key]map[string]string{}}
+	writer := &policyWriter{c, map[string][]string{}}
+	monitors := &monitorBuilder{writer, workloads}
+
+	steps := []func(){
+		func() { expandBlueprints(c) }, workloads.labelPods, workloads.narrowServices,
+		services.describeOperators, dependencies.resolveEdges, bindings.bindConsumers,
+	}
+	switch c.Settings.Dependencies {
+	case render.DependenciesEnforce:
+		ports := &portFinder{c, workloads, map[namedPort][]int32{}}
+		policies := &policyBuilder{writer, workloads, ports, services, dependencies}
+		steps = append(steps, policies.buildPolicies)
+	case render.DependenciesProvision:
+		c.warn("declared dependencies are not enforced, because kubernetes.dependencies is provision")
+		steps = append(steps, func() { markUnenforced(c) })
+	default:
+		steps = []func(){c.warnOfSkipped, services.describeOperators, dependencies.resolveBoundEdges, bindings.bindConsumers}
+	}
+
+	return append(steps, func() { compileBatchTier(c) }, func() { monitors.compileMonitors(written) }, func() { compileWorkflows(c) }, c.warnOfLogins)
+}
+
+// compiler has what all steps share: the options, the documents and the diagnostics.
 type compiler struct {
 	Options
+	// predicts is set by Predict.
+	predicts bool
+
 	documents []render.Document
 	index     map[object.Key]int
 	// state has the documents with their instances.
 	state access.State
 	// foreign caches Services of the cluster and their Offers; zero if absent.
-	foreign   map[object.Key]object.Object
-	workloads map[string][]workload // by namespace
-	edges     []edge
-	// meshes has the service meshes of the workloads, by namespace.
-	meshes map[string][]string
-	// numbers caches the numbers of named target ports that the cluster has supplied.
-	numbers map[namedPort][]int32
-	// closed are the Dependencies that give no access for now, or are not resolved.
-	closed   []*api.Dependency
+	foreign map[object.Key]object.Object
+
 	warnings []string
 	errs     diag.List
-	// predicts is set by Predict, which collects in unresolved what needs a cluster.
-	predicts   bool
-	unresolved []*api.Dependency
 }
 
 func (c *compiler) warn(format string, args ...any) {

@@ -61,21 +61,21 @@ func ListAdmittedMeshes(defaultPolicy object.Object) []string {
 }
 
 // findMeshes returns the meshes that the release's pods join in a namespace.
-func (c *compiler) findMeshes(namespace string) (names []string) {
-	document, _ := c.state.Get(api.Namespace.Key("", namespace))
-	settings := c.Facts.ReadNamespace(namespace, document)
+func (w *policyWriter) findMeshes(namespace string, workloads []workload) (names []string) {
+	document, _ := w.state.Get(api.Namespace.Key("", namespace))
+	settings := w.Facts.ReadNamespace(namespace, document)
 
 	isKnown := true
-	for _, w := range c.workloads[namespace] {
-		template := &corev1.PodTemplateSpec{Labels: w.labels, Annotations: w.annotations, Spec: *w.spec}
-		mesh := c.Facts.FindMesh(settings, template)
+	for _, member := range workloads {
+		template := &corev1.PodTemplateSpec{Labels: member.labels, Annotations: member.annotations, Spec: *member.spec}
+		mesh := w.Facts.FindMesh(settings, template)
 		names = append(names, mesh.Value)
 		isKnown = isKnown && mesh.IsKnown()
 	}
 
 	// Someone with more rights may have applied the release before.
 	if !isKnown {
-		if applied := c.readAppliedDefault(namespace); !applied.IsZero() {
+		if applied := w.readAppliedDefault(namespace); !applied.IsZero() {
 			names = append(names, ListAdmittedMeshes(applied)...)
 		}
 	}
@@ -85,11 +85,11 @@ func (c *compiler) findMeshes(namespace string) (names []string) {
 }
 
 // admitMeshes lets the pods of a default policy reach their control plane, and be probed.
-func (c *compiler) admitMeshes(p *policy) {
-	for _, name := range c.meshes[p.namespace] {
+func (w *policyWriter) admitMeshes(p *policy) {
+	for _, name := range w.meshes[p.namespace] {
 		mesh := meshes[name]
 		if mesh.controlPods != nil {
-			control := selectPods(c.Facts.FindMeshNamespace(name), nil)
+			control := selectPods(w.Facts.FindMeshNamespace(name), nil)
 			control.PodSelector = mesh.controlPods
 			p.egress = append(slices.Clip(p.egress), egressRule{To: []peer{control}, Ports: listTCPPorts(mesh.ControlPorts)})
 		}
@@ -98,14 +98,14 @@ func (c *compiler) admitMeshes(p *policy) {
 			p.ingress = append(p.ingress, ingressRule{From: []peer{{IPBlock: &networkingv1.IPBlock{CIDR: source}}}})
 		}
 	}
-	p.meshes = strings.Join(c.meshes[p.namespace], ",")
+	p.meshes = strings.Join(w.meshes[p.namespace], ",")
 }
 
 // admitTunnels gives the pods that a policy names a second rule, for the tunnel of the mesh.
 // A rule for every source gets none, because a tunnel leads to all ports of a pod.
-func (c *compiler) admitTunnels(p *policy) {
+func (w *policyWriter) admitTunnels(p *policy) {
 	var tunnels []int32
-	for _, name := range c.meshes[p.namespace] {
+	for _, name := range w.meshes[p.namespace] {
 		tunnels = append(tunnels, meshes[name].Tunnel)
 	}
 	if len(tunnels) == 0 {
@@ -150,10 +150,10 @@ func listTCPPorts(numbers []int32) []port {
 }
 
 // requireRouter reports a route's backend that a controller inside the mesh could not reach.
-func (c *compiler) requireRouter(service object.Key) {
-	for _, name := range c.meshes[service.Namespace] {
+func (w *policyWriter) requireRouter(service object.Key) {
+	for _, name := range w.meshes[service.Namespace] {
 		if mesh := meshes[name]; mesh.AlwaysTunnels {
-			c.reject(service, "name the pods of the routes' controller in kubernetes.callers, with routes: true",
+			w.reject(service, "name the pods of the routes' controller in kubernetes.callers, with routes: true",
 				"is the backend of a route in %s, whose port %d leads to all ports of a pod, so it cannot be open to every source", mesh.Title, mesh.Tunnel)
 			return
 		}

@@ -70,9 +70,9 @@ func TestTunnelFollowsEveryRule(t *testing.T) {
 				continue
 			}
 
-			c := compiler{meshes: map[string][]string{before.Namespace: {render.MeshLinkerd}}}
+			w := policyWriter{meshes: map[string][]string{before.Namespace: {render.MeshLinkerd}}}
 			after := policy{namespace: before.Namespace, ingress: slices.Clone(before.Spec.Ingress), egress: slices.Clone(before.Spec.Egress)}
-			c.admitTunnels(&after)
+			w.admitTunnels(&after)
 
 			for _, rule := range after.ingress[len(before.Spec.Ingress):] {
 				tunnels++

@@ -2,6 +2,7 @@ package lower
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -70,40 +71,46 @@ type (
 	}
 )
 
+// monitorBuilder compiles Monitors.
+type monitorBuilder struct {
+	*policyWriter
+	workloads *workloadIndex
+}
+
 // compileMonitors generates the Prometheus Operator's objects. The first written
 // documents are the user's, and the others those of instances.
-func (c *compiler) compileMonitors(written int) {
-	for i, d := range c.documents {
+func (b *monitorBuilder) compileMonitors(written int) {
+	for i, d := range b.documents {
 		if !api.MonitorKind.Is(d.Object) {
 			continue
 		}
-		if c.Settings.Prometheus == nil {
+		if b.Settings.Prometheus == nil {
 			if i < written {
-				c.warn("metrics and alerts are left out; for the Prometheus Operator, add 'kubernetes: {prometheus: {}}' to %s", render.ProjectFile)
+				b.warn("metrics and alerts are left out; for the Prometheus Operator, add 'kubernetes: {prometheus: {}}' to %s", render.ProjectFile)
 			}
 			continue
 		}
 		m, err := api.Decode[api.Monitor](d.Object)
 		if err != nil {
-			c.reject(d.Object.Key(), "", "%v", err)
+			b.reject(d.Object.Key(), "", "%v", err)
 			continue
 		}
-		c.addRules(d.Object.Key(), m)
+		b.addRules(d.Object.Key(), m)
 		if m.Spec.Metrics != nil {
-			c.addPodMonitor(d.Object.Key(), m)
+			b.addPodMonitor(d.Object.Key(), m)
 		}
 	}
 }
 
-func (c *compiler) buildMonitorMeta(m *api.Monitor) metav1.ObjectMeta {
-	identity := labels.Merge(c.selectRelease(), selectWorkload(m.Spec.Workload.Kind, m.Spec.Workload.Name))
+func (b *monitorBuilder) buildMonitorMeta(m *api.Monitor) metav1.ObjectMeta {
+	identity := labels.Merge(b.selectRelease(), selectWorkload(m.Spec.Workload.Kind, m.Spec.Workload.Name))
 	return metav1.ObjectMeta{
-		Namespace: m.Namespace, Name: shorten("writ-" + m.Name), Labels: labels.Merge(c.Settings.Prometheus.Labels, identity),
-		Annotations: map[string]string{annotationPrometheus: c.Settings.Prometheus.GetAddress()},
+		Namespace: m.Namespace, Name: shorten("writ-" + m.Name), Labels: labels.Merge(b.Settings.Prometheus.Labels, identity),
+		Annotations: map[string]string{annotationPrometheus: b.Settings.Prometheus.GetAddress()},
 	}
 }
 
-func (c *compiler) addRules(k object.Key, m *api.Monitor) {
+func (b *monitorBuilder) addRules(k object.Key, m *api.Monitor) {
 	group := ruleGroup{Name: m.Name, Interval: alerting.Interval.String()}
 	for _, name := range slices.Sorted(maps.Keys(m.Spec.Alerts)) {
 		if m.Spec.Alerts[name].Disabled {
@@ -111,10 +118,10 @@ func (c *compiler) addRules(k object.Key, m *api.Monitor) {
 		}
 		r, err := alerting.Compile(alerting.Subject{Namespace: m.Namespace, Workload: m.Spec.Workload, Kubernetes: true}, name, m.Spec.Alerts[name])
 		if _, ok := errors.AsType[alerting.UnavailableError](err); ok {
-			c.warn("alert %s of %s is left out: %v", name, k, err)
+			b.warn("alert %s of %s is left out: %v", name, k, err)
 			continue
 		} else if err != nil {
-			c.report(k, api.Problem{Code: api.CodeInvalid, Path: api.FieldPath(".spec.alerts", name), Message: err.Error()})
+			b.report(k, api.Problem{Code: api.CodeInvalid, Path: api.FieldPath(".spec.alerts", name), Message: err.Error()})
 			continue
 		}
 		rule := alertRule{Alert: name, Expr: r.Expr, Labels: r.Labels}
@@ -127,22 +134,22 @@ func (c *compiler) addRules(k object.Key, m *api.Monitor) {
 		group.Rules = append(group.Rules, rule)
 	}
 	if len(group.Rules) > 0 {
-		generate(c, k, ruleKind, &operatorObject[ruleSpec]{c.buildMonitorMeta(m), ruleSpec{[]ruleGroup{group}}})
+		generate(b.compiler, k, ruleKind, &operatorObject[ruleSpec]{b.buildMonitorMeta(m), ruleSpec{[]ruleGroup{group}}})
 	}
 }
 
-func (c *compiler) addPodMonitor(k object.Key, m *api.Monitor) {
+func (b *monitorBuilder) addPodMonitor(k object.Key, m *api.Monitor) {
 	var template *corev1.PodTemplateSpec
-	if i, ok := c.index[m.WorkloadKey()]; ok {
-		template, _ = api.PodTemplate(c.documents[i].Object)
+	if i, ok := b.index[m.WorkloadKey()]; ok {
+		template, _ = api.PodTemplate(b.documents[i].Object)
 	}
 	if template == nil || len(template.Labels) == 0 || len(template.Spec.Containers) == 0 {
-		c.warn("the metrics of %s are left out: on Kubernetes, its workload must be in its release, and its pods need labels", k)
+		b.warn("the metrics of %s are left out: on Kubernetes, its workload must be in its release, and its pods need labels", k)
 		return
 	}
 	w := m.Spec.Workload
-	pods := labels.Merge(c.selectRelease(), selectWorkload(w.Kind, w.Name))
-	if c.workloads == nil { // the pods have no identity, and adding it would replace them
+	pods := labels.Merge(b.selectRelease(), selectWorkload(w.Kind, w.Name))
+	if b.workloads.byNamespace == nil { // the pods have no identity, and adding it would replace them
 		pods = template.Labels
 	}
 	endpoint := buildScrapeEndpoint(&template.Spec, m.Spec.Metrics)
@@ -150,15 +157,15 @@ func (c *compiler) addPodMonitor(k object.Key, m *api.Monitor) {
 		relabeling{Action: "replace", TargetLabel: alerting.LabelJob, Replacement: w.Name},
 		relabeling{Action: "replace", TargetLabel: alerting.LabelWorkload, Replacement: w.Name},
 		relabeling{Action: "replace", TargetLabel: alerting.LabelWorkloadKind, Replacement: w.Kind})
-	generate(c, k, podMonitorKind, &operatorObject[podMonitorSpec]{c.buildMonitorMeta(m), podMonitorSpec{metav1.LabelSelector{MatchLabels: pods}, alerting.MaxScrapeSamples, []scrapeEndpoint{endpoint}}})
-	if c.Settings.Dependencies == render.DependenciesEnforce {
-		namespace := c.Settings.Prometheus.GetScraperNamespace()
+	generate(b.compiler, k, podMonitorKind, &operatorObject[podMonitorSpec]{b.buildMonitorMeta(m), podMonitorSpec{metav1.LabelSelector{MatchLabels: pods}, alerting.MaxScrapeSamples, []scrapeEndpoint{endpoint}}})
+	if b.Settings.Dependencies == render.DependenciesEnforce {
+		namespace := b.Settings.Prometheus.GetScraperNamespace()
 		scraped := corev1.ServicePort{TargetPort: m.Spec.Metrics.Port}
 		if number, ok := access.FindTargetPort(scraped, &template.Spec); ok {
 			scraped.TargetPort = intstr.FromInt32(number)
 		}
-		c.addPolicy(policy{cause: k, namespace: m.Namespace, name: scrapePolicy + m.Name, pods: pods, ingress: []ingressRule{{
-			From: []peer{selectPods(namespace, c.Settings.Prometheus.Selector)}, Ports: listTargetPorts([]corev1.ServicePort{scraped}),
+		b.addPolicy(policy{cause: k, namespace: m.Namespace, name: scrapePolicy + m.Name, pods: pods, ingress: []ingressRule{{
+			From: []peer{selectPods(namespace, b.Settings.Prometheus.Selector)}, Ports: listTargetPorts([]corev1.ServicePort{scraped}),
 		}}})
 	}
 }
@@ -183,4 +190,76 @@ func buildScrapeEndpoint(pod *corev1.PodSpec, e *api.MonitorEndpoint) scrapeEndp
 		{Action: "replace", SourceLabels: ip, Regex: "(.*:.*)", TargetLabel: "__address__", Replacement: fmt.Sprint("[${1}]:", e.Port.IntVal)},
 	}
 	return endpoint
+}
+
+// IsForPrometheus reports whether an object is a PodMonitor or a PrometheusRule.
+func IsForPrometheus(o object.Object) bool { return podMonitorKind.Is(o) || ruleKind.Is(o) }
+
+// IsGeneratedForPrometheus reports whether an object was compiled from a Monitor.
+func IsGeneratedForPrometheus(o object.Object) bool {
+	return IsForPrometheus(o) && o.Meta().Annotations[annotationPrometheus] != ""
+}
+
+// ListRules returns the valid alert rules of a Monitor or a PrometheusRule, with their
+// names, expressions and labels. o may be zero.
+func ListRules(o object.Object) (rules []alerting.Rule) {
+	if m := decodeMonitor(o); m != nil {
+		subject := alerting.Subject{Namespace: m.Namespace, Workload: m.Spec.Workload}
+		for _, name := range slices.Sorted(maps.Keys(m.Spec.Alerts)) {
+			if m.Spec.Alerts[name].Disabled {
+				continue
+			}
+			if r, err := alerting.Compile(subject, name, m.Spec.Alerts[name]); err == nil {
+				rules = append(rules, r)
+			}
+		}
+	}
+
+	for _, group := range decodeOperatorSpec[ruleSpec](ruleKind, o).Groups {
+		for _, r := range group.Rules {
+			if r.Alert != "" {
+				rules = append(rules, alerting.Rule{Name: r.Alert, Expr: r.Expr, Labels: r.Labels})
+			}
+		}
+	}
+	return rules
+}
+
+// IdentifyScrape returns a text that changes with the way in which a Monitor or a generated
+// PodMonitor has a workload's pods scraped, or "" if it does not. o may be zero.
+func IdentifyScrape(o object.Object, workload object.Key) string {
+	if m := decodeMonitor(o); m != nil && m.WorkloadKey() == workload && m.Spec.Metrics != nil {
+		return fmt.Sprint(*m.Spec.Metrics)
+	}
+
+	spec := decodeOperatorSpec[podMonitorSpec](podMonitorKind, o)
+	for _, endpoint := range spec.Endpoints {
+		set := map[string]string{}
+		for _, r := range endpoint.Relabelings {
+			set[r.TargetLabel] = r.Replacement
+		}
+		scraped := api.WorkloadReference{Kind: set[alerting.LabelWorkloadKind], Name: set[alerting.LabelWorkload]}
+		if scraped.Key(o.Namespace()) == workload {
+			return fmt.Sprint(spec.Selector.MatchLabels, endpoint)
+		}
+	}
+	return ""
+}
+
+// decodeMonitor returns nil for any other object.
+func decodeMonitor(o object.Object) *api.Monitor {
+	if o.IsZero() || !api.MonitorKind.Is(o) {
+		return nil
+	}
+	m, _ := api.Decode[api.Monitor](o) // admission rejects an invalid one
+	return m
+}
+
+// decodeOperatorSpec returns an empty spec for an object of another kind.
+func decodeOperatorSpec[T podMonitorSpec | ruleSpec](k api.Kind, o object.Object) T {
+	var decoded operatorObject[T]
+	if !o.IsZero() && k.Is(o) {
+		_ = json.Unmarshal(o.JSON(), &decoded) // it skips fields with types that Writ does not generate
+	}
+	return decoded.Spec
 }

@@ -18,9 +18,9 @@ const Neighbours = "pods(" + labelRelease + ")"
 
 // allowOffer adds the provider's side for consumers in other releases. Their own
 // egress policies decide whether they have declared the Service.
-func (c *compiler) allowOffer(k object.Key, service *corev1.Service) {
-	offer := access.FindOffer(c.state, k.Namespace, k.Name)
-	c.publishOffer(k, offer)
+func (b *policyBuilder) allowOffer(k object.Key, service *corev1.Service) {
+	offer := access.FindOffer(b.state, k.Namespace, k.Name)
+	b.publishOffer(k, offer)
 	if offer == nil {
 		return
 	}
@@ -28,7 +28,7 @@ func (c *compiler) allowOffer(k object.Key, service *corev1.Service) {
 	neighbours.PodSelector.MatchExpressions = []metav1.LabelSelectorRequirement{{Key: labelRelease, Operator: metav1.LabelSelectorOpExists}}
 	peers := []peer{neighbours}
 	p := policy{cause: api.OfferKind.Key(k.Namespace, k.Name), name: offerPolicy + k.Name}
-	for _, g := range c.listAdmitted(p.cause, offer) {
+	for _, g := range b.listAdmitted(p.cause, offer) {
 		from := selectPods(g.Namespace, nil)
 		switch kind, name, hasKind := strings.Cut(g.Consumer, "/"); {
 		case g.Namespace == "*":
@@ -42,11 +42,11 @@ func (c *compiler) allowOffer(k object.Key, service *corev1.Service) {
 		peers = append(peers, from)
 		p.grants = append(p.grants, g)
 	}
-	c.admit(p, peers, service, service.Spec.Ports)
+	b.admit(p, peers, service, service.Spec.Ports)
 }
 
-func (c *compiler) publishOffer(service object.Key, offer *api.Offer) {
-	c.edit(service, func(tree map[string]any) {
+func (b *policyBuilder) publishOffer(service object.Key, offer *api.Offer) {
+	b.edit(service, func(tree map[string]any) {
 		annotations := descend(tree, "metadata.annotations")
 		if annotations[annotationOffer] = noOffer; offer == nil {
 			return
@@ -59,8 +59,20 @@ func (c *compiler) publishOffer(service object.Key, offer *api.Offer) {
 	})
 }
 
+// FindPublishedOffer returns the Offer that a live Service carries, or nil. isEnforced
+// reports whether its release enforces Dependencies.
+func FindPublishedOffer(service object.Object) (_ *api.Offer, isEnforced bool) {
+	annotations := service.Meta().Annotations
+	text := annotations[annotationOffer]
+	offer := &api.Offer{Namespace: service.Namespace(), Name: service.Name(), Annotations: annotations}
+	if text == noOffer || json.Unmarshal([]byte(text), &offer.Spec) != nil {
+		return nil, text != ""
+	}
+	return offer, true
+}
+
 // listAdmitted returns the consumers that an Offer admits from other namespaces.
-func (c *compiler) listAdmitted(k object.Key, offer *api.Offer) (admitted []grant) {
+func (b *policyBuilder) listAdmitted(k object.Key, offer *api.Offer) (admitted []grant) {
 	if offer.Spec.Approval != api.ApprovalManual {
 		for _, v := range offer.Spec.Visibility {
 			namespace, name, _ := strings.Cut(strings.TrimPrefix(v, "//"), ":")
@@ -73,15 +85,15 @@ func (c *compiler) listAdmitted(k object.Key, offer *api.Offer) (admitted []gran
 	}
 	for _, approved := range listApproved(offer) {
 		if parts := strings.Split(approved, "/"); len(parts) != 3 || strings.Contains(approved, "*") {
-			c.reject(k, "write NAMESPACE/KIND/NAME, separated by commas", "%q in the annotation %s is not a workload", approved, annotationApproved)
+			b.reject(k, "write NAMESPACE/KIND/NAME, separated by commas", "%q in the annotation %s is not a workload", approved, annotationApproved)
 		} else if access.IsVisible(offer, parts[0], parts[2]) {
 			admitted = append(admitted, grant{Namespace: parts[0], Consumer: parts[1] + "/" + parts[2]})
 		} else {
-			c.warn("%s approves %s, but its visibility does not admit it", k, approved)
+			b.warn("%s approves %s, but its visibility does not admit it", k, approved)
 		}
 	}
 	if len(listApproved(offer)) == 0 {
-		c.warn("%s admits no other namespace yet; on Kubernetes, approve NAMESPACE/KIND/NAME in its annotation %s", k, annotationApproved)
+		b.warn("%s admits no other namespace yet; on Kubernetes, approve NAMESPACE/KIND/NAME in its annotation %s", k, annotationApproved)
 	}
 	return admitted
 }

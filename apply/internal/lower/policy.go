@@ -1,6 +1,7 @@
 package lower
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -36,52 +37,53 @@ type policy struct {
 	meshes string
 }
 
-func (c *compiler) buildPolicies() {
-	if len(c.workloads) == 0 {
+// policyBuilder decides which policies a release needs.
+type policyBuilder struct {
+	*policyWriter
+	workloads    *workloadIndex
+	ports        *portFinder
+	services     *serviceLoader
+	dependencies *edgeResolver
+}
+
+func (b *policyBuilder) buildPolicies() {
+	if len(b.workloads.byNamespace) == 0 {
 		return
 	}
-	resolvers := c.findResolvers()
+	dns := &dnsFinder{b.compiler, b.workloads, b.ports, b.services, b.dependencies}
+	resolvers := dns.findResolvers()
 	if resolvers == nil {
 		return
 	}
-	for o := range c.state.List(api.NetworkPolicy.Group, api.NetworkPolicy.Kind, "") {
-		c.warn("%s narrows declared access on Writ's cluster, but can only widen it on Kubernetes", o.Key())
+	for o := range b.state.List(api.NetworkPolicy.Group, api.NetworkPolicy.Kind, "") {
+		b.warn("%s narrows declared access on Writ's cluster, but can only widen it on Kubernetes", o.Key())
 	}
-	c.meshes = map[string][]string{}
-	for _, namespace := range c.listNamespaces() {
-		c.meshes[namespace] = c.findMeshes(namespace)
-		c.addPolicy(policy{namespace: namespace, name: defaultPolicy + c.Release, egress: resolvers})
+	for _, namespace := range b.workloads.listNamespaces() {
+		b.meshes[namespace] = b.findMeshes(namespace, b.workloads.byNamespace[namespace])
+		b.addPolicy(policy{namespace: namespace, name: defaultPolicy + b.Release, egress: resolvers})
 	}
-	for _, e := range c.edges {
-		c.allowEdge(e, resolvers)
+	for _, e := range b.dependencies.edges {
+		b.allowEdge(e, resolvers)
 	}
-	for _, d := range c.unresolved {
-		c.addPolicy(c.newEgressPolicy(d))
+	for _, d := range b.dependencies.unresolved {
+		b.addPolicy(newEgressPolicy(b.state, d))
 	}
-	published := c.findPublishedPorts()
-	for o := range c.state.List("", api.Service.Kind, "") {
-		if service := access.Find[corev1.Service](c.state, o.Key()); c.isServed(service) {
-			c.allowReplicas(o.Key(), service)
-			c.allowOffer(o.Key(), service)
-			c.allowPublic(o.Key(), service, published[o.Key()])
-			c.allowCallers(o.Key(), service, published[o.Key()])
+	published := findPublishedPorts(b.documents)
+	for o := range b.state.List("", api.Service.Kind, "") {
+		if service := access.Find[corev1.Service](b.state, o.Key()); b.workloads.isServed(service) {
+			b.allowReplicas(o.Key(), service)
+			b.allowOffer(o.Key(), service)
+			b.allowPublic(o.Key(), service, published[o.Key()])
+			b.allowCallers(o.Key(), service, published[o.Key()])
 		}
 	}
-	for o := range c.state.List(api.Group, api.OfferKind.Kind, "") {
-		if service := access.Find[corev1.Service](c.state, api.Service.Key(o.Namespace(), o.Name())); !c.isServed(service) {
-			c.warn("%s admits no other release: on Kubernetes, its Service and its workload must be in its release", o.Key())
+	for o := range b.state.List(api.Group, api.OfferKind.Kind, "") {
+		if service := access.Find[corev1.Service](b.state, api.Service.Key(o.Namespace(), o.Name())); !b.workloads.isServed(service) {
+			b.warn("%s admits no other release: on Kubernetes, its Service and its workload must be in its release", o.Key())
 		}
 	}
-	c.allowHostPorts()
-	c.allowCallersToWorkloads()
-}
-
-// isServed reports whether a Service, which may be nil, is in the release and leads to its pods.
-func (c *compiler) isServed(service *corev1.Service) bool {
-	if service == nil || !c.has(api.Service.Key(service.Namespace, service.Name)) {
-		return false
-	}
-	return len(service.Spec.Ports) > 0 && len(c.findBackends(service)) > 0
+	b.allowHostPorts()
+	b.allowCallersToWorkloads()
 }
 
 // These start the names of the generated policies.
@@ -99,8 +101,15 @@ const (
 	rolloutPolicy  = "writ-rollout-"
 )
 
-func (c *compiler) buildMeta(p policy) metav1.ObjectMeta {
-	meta := metav1.ObjectMeta{Namespace: p.namespace, Name: shorten(p.name), Labels: c.selectRelease(), Annotations: map[string]string{}}
+// policyWriter adds policies to the documents, with the rules that service meshes need.
+type policyWriter struct {
+	*compiler
+	// meshes has the service meshes of the workloads, by namespace.
+	meshes map[string][]string
+}
+
+func (w *policyWriter) buildMeta(p policy) metav1.ObjectMeta {
+	meta := metav1.ObjectMeta{Namespace: p.namespace, Name: shorten(p.name), Labels: w.selectRelease(), Annotations: map[string]string{}}
 	if p.consumer != "" {
 		meta.Annotations[AnnotationConsumer] = p.consumer
 	}
@@ -118,21 +127,21 @@ func (c *compiler) buildMeta(p policy) metav1.ObjectMeta {
 }
 
 // addPolicy selects only the release's pods, because a policy isolates what it selects.
-func (c *compiler) addPolicy(p policy) {
+func (w *policyWriter) addPolicy(p policy) {
 	if p.pods == nil {
-		c.admitMeshes(&p)
+		w.admitMeshes(&p)
 	} else {
-		c.admitTunnels(&p)
+		w.admitTunnels(&p)
 	}
 
-	spec := networkingv1.NetworkPolicySpec{PodSelector: metav1.LabelSelector{MatchLabels: labels.Merge(p.pods, c.selectRelease())}, Ingress: p.ingress, Egress: p.egress}
+	spec := networkingv1.NetworkPolicySpec{PodSelector: metav1.LabelSelector{MatchLabels: labels.Merge(p.pods, w.selectRelease())}, Ingress: p.ingress, Egress: p.egress}
 	if len(p.ingress) > 0 || p.pods == nil {
 		spec.PolicyTypes = append(spec.PolicyTypes, networkingv1.PolicyTypeIngress)
 	}
 	if len(p.egress) > 0 {
 		spec.PolicyTypes = append(spec.PolicyTypes, networkingv1.PolicyTypeEgress)
 	}
-	generate(c, p.cause, api.NetworkPolicy, &networkingv1.NetworkPolicy{ObjectMeta: c.buildMeta(p), Spec: spec})
+	generate(w.compiler, p.cause, api.NetworkPolicy, &networkingv1.NetworkPolicy{ObjectMeta: w.buildMeta(p), Spec: spec})
 }
 
 func selectPods(namespace string, pods labels.Set) peer {
@@ -144,26 +153,26 @@ func selectPods(namespace string, pods labels.Set) peer {
 
 // listPeers returns what is behind a Service. None is an error, since a rule
 // without peers allows every destination. The selector is the Service's own; see narrowServices.
-func (c *compiler) listPeers(user object.Key, service *corev1.Service) (peers []peer) {
+func (l *serviceLoader) listPeers(user object.Key, service *corev1.Service) (peers []peer) {
 	k := api.Service.Key(service.Namespace, service.Name)
-	if c.selectBackends(service) != nil {
+	if selectBackends(l.state, service) != nil {
 		peers = append(peers, selectPods(service.Namespace, service.Spec.Selector))
 	}
-	described, _ := c.findDescription(k)
+	described, _ := l.findDescription(k)
 	for _, prefix := range described.CIDRs {
 		peers = append(peers, peer{IPBlock: &networkingv1.IPBlock{CIDR: prefix.String()}})
 	}
 	if len(peers) == 0 {
-		c.reject(user, suggestDescription(k, true), "%s has no selector, so a NetworkPolicy needs the addresses behind it", k)
+		l.reject(user, suggestDescription(k, true), "%s has no selector, so a NetworkPolicy needs the addresses behind it", k)
 	}
 	return peers
 }
 
 // newEgressPolicy returns a Dependency's policy without its rules.
-func (c *compiler) newEgressPolicy(d *api.Dependency) policy {
+func newEgressPolicy(s access.State, d *api.Dependency) policy {
 	return policy{
 		cause: keyOf(d), namespace: d.Namespace, name: egressPolicy + d.Name,
-		pods: selectWorkload(d.Spec.Consumer.Kind, d.Spec.Consumer.Name), consumer: access.NameConsumer(d), grants: c.listGrants(d),
+		pods: selectWorkload(d.Spec.Consumer.Kind, d.Spec.Consumer.Name), consumer: access.NameConsumer(d), grants: listGrants(s, d),
 	}
 }
 
@@ -174,69 +183,70 @@ func ListEgressPolicyKeys(dependency object.Key) []object.Key {
 }
 
 // allowEdge adds the consumer's egress, and the provider's ingress if it is in the release.
-func (c *compiler) allowEdge(e edge, resolvers []egressRule) {
-	p := c.newEgressPolicy(e.Dependency)
+func (b *policyBuilder) allowEdge(e edge, resolvers []egressRule) {
+	p := newEgressPolicy(b.state, e.Dependency)
 	if len(e.External) > 0 {
-		c.allowExternal(p, e.External, resolvers)
+		external := &externalBuilder{b.policyWriter, resolvers}
+		external.allowExternal(p, e.External)
 		return
 	}
 
-	ports := c.listPodPorts(e.Service, e.Ports)
+	ports := b.ports.listPodPorts(e.Service, e.Ports)
 	if len(ports) == 0 {
-		c.warn("%s stays closed, because %s leads to none of its ports", p.cause, e.Key)
+		b.warn("%s stays closed, because %s leads to none of its ports", p.cause, e.Key)
 		return
 	}
-	if e.Key == apiService && c.Settings.Hosts == render.HostsCilium {
-		c.addCiliumPolicy(p, []ciliumRule{{ToEntities: []string{"kube-apiserver"}, ToPorts: convertPorts(ports)}})
+	if e.Key == apiService && b.Settings.Hosts == render.HostsCilium {
+		b.addCiliumPolicy(p, []ciliumRule{{ToEntities: []string{"kube-apiserver"}, ToPorts: convertPorts(ports)}})
 		return
 	}
 
-	peers := c.listPeers(p.cause, e.Service)
+	peers := b.services.listPeers(p.cause, e.Service)
 	if len(peers) == 0 {
 		return
 	}
 	p.egress = []egressRule{{To: peers, Ports: ports}}
-	c.addPolicy(p)
+	b.addPolicy(p)
 
 	provider := policy{cause: p.cause, name: ingressPolicy + e.Name + "." + e.Namespace, consumer: p.consumer}
-	c.admit(provider, []peer{selectPods(e.Namespace, p.pods)}, e.Service, e.Ports)
+	b.admit(provider, []peer{selectPods(e.Namespace, p.pods)}, e.Service, e.Ports)
 }
 
 // admit completes and adds the policy that opens ports of a Service's backends to some
 // peers, or to every source if there are none. Backends that give a named port different
 // numbers get a policy each.
-func (c *compiler) admit(p policy, from []peer, service *corev1.Service, wanted []corev1.ServicePort) {
-	backends := c.findBackends(service)
-	all := c.listPodPorts(service, wanted)
+func (b *policyBuilder) admit(p policy, from []peer, service *corev1.Service, wanted []corev1.ServicePort) {
+	backends := b.workloads.findBackends(service)
+	all := b.ports.listPodPorts(service, wanted)
 	if len(backends) == 0 || len(all) == 0 {
 		return
 	}
 
 	p.namespace = service.Namespace
-	differs := func(w workload) bool { return len(c.listBackendPorts(w, service, wanted)) != len(all) }
+	differs := func(w workload) bool { return len(b.ports.listBackendPorts(w, service, wanted)) != len(all) }
 	if !slices.ContainsFunc(backends, differs) {
-		p.pods = c.selectBackends(service)
+		p.pods = selectBackends(b.state, service)
 		p.ingress = []ingressRule{{From: from, Ports: all}}
-		c.addPolicy(p)
+		b.addPolicy(p)
 		return
 	}
 
 	for _, w := range backends {
-		if ports := c.listBackendPorts(w, service, wanted); len(ports) > 0 {
+		if ports := b.ports.listBackendPorts(w, service, wanted); len(ports) > 0 {
 			own := p
 			own.name += "." + w.formatName()
 			own.pods = labels.Merge(service.Spec.Selector, w.selectPods())
 			own.ingress = []ingressRule{{From: from, Ports: ports}}
-			c.addPolicy(own)
+			b.addPolicy(own)
 		}
 	}
 }
 
 // allowReplicas lets each workload behind a Service reach its own pods.
-func (c *compiler) allowReplicas(k object.Key, service *corev1.Service) {
-	backends := c.findBackends(service)
+func (b *policyBuilder) allowReplicas(k object.Key, service *corev1.Service) {
+	backends := b.workloads.findBackends(service)
 	for _, w := range backends {
-		ports := c.listBackendPorts(w, service, service.Spec.Ports)
+		ports := b.ports.listBackendPorts(w, service, service.Spec.Ports)
 		if len(ports) == 0 {
 			continue
 		}
@@ -246,10 +256,40 @@ func (c *compiler) allowReplicas(k object.Key, service *corev1.Service) {
 		if len(backends) > 1 {
 			replicas = labels.Merge(replicas, w.selectPods())
 		}
-		c.addPolicy(policy{
+		b.addPolicy(policy{
 			cause: k, namespace: k.Namespace, name: selfPolicy + k.Name + "." + w.formatName(), pods: w.selectPods(),
 			ingress: []ingressRule{{From: []peer{selectPods(k.Namespace, w.selectPods())}, Ports: ports}},
 			egress:  []egressRule{{To: []peer{selectPods(k.Namespace, replicas)}, Ports: ports}},
 		})
 	}
+}
+
+// annotationDependency has the name of a Dependency if its policy's name is shortened.
+const annotationDependency = "writ.dev/dependency-name"
+
+// FindDependencyName is the inverse of ListEgressPolicyKeys. It returns "" for other objects.
+func FindDependencyName(policy object.Object) string {
+	name, isEgress := strings.CutPrefix(policy.Name(), egressPolicy)
+	if !isEgress || !IsPolicy(policy) {
+		return ""
+	}
+	return cmp.Or(policy.Meta().Annotations[annotationDependency], name)
+}
+
+// FindDefaultPolicyKey returns the key of the policy that isolates the pods of another generated one.
+func FindDefaultPolicyKey(policy object.Object) object.Key {
+	return api.NetworkPolicy.Key(policy.Namespace(), shorten(defaultPolicy+policy.Meta().Labels[labelRelease]))
+}
+
+// FindPolicyRelease returns the release that a generated policy is labeled with.
+func FindPolicyRelease(policy object.Object) string { return policy.Meta().Labels[labelRelease] }
+
+// IsRolloutPolicyKey is IsRolloutPolicy for an entry of a release's inventory.
+func IsRolloutPolicyKey(k object.Key) bool {
+	return k == api.NetworkPolicy.Key(k.Namespace, k.Name) && strings.HasPrefix(k.Name, rolloutPolicy)
+}
+
+// IsPolicyOf reports whether a generated policy belongs to the release of a labeled workload.
+func IsPolicyOf(policy, workload object.Object) bool {
+	return IsPolicy(policy) && policy.Namespace() == workload.Namespace() && policy.Meta().Labels[labelRelease] == FindRelease(workload)
 }

@@ -36,17 +36,25 @@ func listTargetPorts(ports []corev1.ServicePort) (targets []port) {
 	return targets
 }
 
+// portFinder finds the numbers of the target ports of Services.
+type portFinder struct {
+	*compiler
+	workloads *workloadIndex
+	// numbers caches those that the cluster has supplied.
+	numbers map[namedPort][]int32
+}
+
 // listPodPorts returns the ports that some ports of a Service lead to, on all its pods.
-func (c *compiler) listPodPorts(service *corev1.Service, wanted []corev1.ServicePort) []port {
-	return c.numberPorts(c.findBackends(service), service, wanted)
+func (f *portFinder) listPodPorts(service *corev1.Service, wanted []corev1.ServicePort) []port {
+	return f.numberPorts(f.workloads.findBackends(service), service, wanted)
 }
 
 // listBackendPorts returns the part of listPodPorts that belongs to one backend.
-func (c *compiler) listBackendPorts(w workload, service *corev1.Service, wanted []corev1.ServicePort) []port {
-	return c.numberPorts([]workload{w}, service, wanted)
+func (f *portFinder) listBackendPorts(w workload, service *corev1.Service, wanted []corev1.ServicePort) []port {
+	return f.numberPorts([]workload{w}, service, wanted)
 }
 
-func (c *compiler) numberPorts(backends []workload, service *corev1.Service, wanted []corev1.ServicePort) []port {
+func (f *portFinder) numberPorts(backends []workload, service *corev1.Service, wanted []corev1.ServicePort) []port {
 	var numbered []corev1.ServicePort
 	for _, p := range wanted {
 		if p.TargetPort.StrVal == "" {
@@ -55,8 +63,8 @@ func (c *compiler) numberPorts(backends []workload, service *corev1.Service, wan
 		}
 
 		numbers := listNumbers(backends, p)
-		if len(listNumbers(c.findBackends(service), p)) == 0 {
-			numbers = c.readNumbers(service, p)
+		if len(listNumbers(f.workloads.findBackends(service), p)) == 0 {
+			numbers = f.readNumbers(service, p)
 			if len(numbers) == 0 {
 				numbered = append(numbered, p)
 			}
@@ -89,35 +97,32 @@ type namedPort struct {
 }
 
 // readNumbers looks up a named port that no workload of the release has. It warns if it finds none.
-func (c *compiler) readNumbers(service *corev1.Service, p corev1.ServicePort) []int32 {
+func (f *portFinder) readNumbers(service *corev1.Service, p corev1.ServicePort) []int32 {
 	id := namedPort{api.Service.Key(service.Namespace, service.Name), p.TargetPort.StrVal, p.Protocol}
-	if numbers, ok := c.numbers[id]; ok {
+	if numbers, ok := f.numbers[id]; ok {
 		return numbers
 	}
 
 	// Templates come first, because they do not depend on which pods are running.
-	numbers := listNumbers(c.readBackends(service), p)
+	numbers := listNumbers(f.readBackends(service), p)
 	if len(numbers) == 0 {
-		numbers = c.readEndpointNumbers(service, p)
+		numbers = f.readEndpointNumbers(service, p)
 	}
 	if len(numbers) == 0 {
-		c.warn("the number of the target port %s of %s is unknown, so the policies name it, which OpenShift does not support; give the number in the Service or in kubernetes.services", id.name, id.service)
+		f.warn("the number of the target port %s of %s is unknown, so the policies name it, which OpenShift does not support; give the number in the Service or in kubernetes.services", id.name, id.service)
 	}
 
-	if c.numbers == nil {
-		c.numbers = map[namedPort][]int32{}
-	}
-	c.numbers[id] = numbers
+	f.numbers[id] = numbers
 	return numbers
 }
 
 // readBackends returns the workloads outside the release that a Service selects.
-func (c *compiler) readBackends(service *corev1.Service) (backends []workload) {
+func (f *portFinder) readBackends(service *corev1.Service) (backends []workload) {
 	selector := labels.SelectorFromValidatedSet(service.Spec.Selector)
 	for _, kind := range []api.Kind{api.Deployment, api.StatefulSet, api.DaemonSet, api.ReplicaSet} {
-		for _, o := range c.Facts.List(kind, service.Namespace).Value {
+		for _, o := range f.Facts.List(kind, service.Namespace).Value {
 			template, _ := api.PodTemplate(o)
-			isForeign := template != nil && access.IsWorkload(o) && !c.has(o.Key())
+			isForeign := template != nil && access.IsWorkload(o) && !f.has(o.Key())
 			if isForeign && !selector.Empty() && selector.Matches(labels.Set(template.Labels)) {
 				backends = append(backends, workload{o.Key(), template.Labels, &template.Spec, template.Annotations})
 			}
@@ -127,8 +132,8 @@ func (c *compiler) readBackends(service *corev1.Service) (backends []workload) {
 }
 
 // readEndpointNumbers covers the pods that an operator creates, and ports that a webhook adds.
-func (c *compiler) readEndpointNumbers(service *corev1.Service, p corev1.ServicePort) (numbers []int32) {
-	for _, o := range c.Facts.List(api.EndpointSlice, service.Namespace).Value {
+func (f *portFinder) readEndpointNumbers(service *corev1.Service, p corev1.ServicePort) (numbers []int32) {
+	for _, o := range f.Facts.List(api.EndpointSlice, service.Namespace).Value {
 		slice, err := api.Decode[discoveryv1.EndpointSlice](o)
 		if err != nil || slice.Labels[discoveryv1.LabelServiceName] != service.Name {
 			continue

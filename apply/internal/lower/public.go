@@ -11,6 +11,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
+	"github.com/writ-dev/writ/render"
 )
 
 // publication has the references to a Service that make something outside the release connect to it.
@@ -19,9 +20,9 @@ type publication struct {
 	routed, hooked []reference.Reference
 }
 
-func (c *compiler) findPublishedPorts() map[object.Key]publication {
+func findPublishedPorts(documents []render.Document) map[object.Key]publication {
 	published := map[object.Key]publication{}
-	for _, d := range c.documents {
+	for _, d := range documents {
 		for _, ref := range reference.ListRouteBackends(d.Object) {
 			p := published[ref.Target]
 			p.routed = append(p.routed, ref)
@@ -76,51 +77,46 @@ func SelectReferencedPorts(service *corev1.Service, references []reference.Refer
 	})
 }
 
-func (c *compiler) selectReferencedPorts(service *corev1.Service, references []reference.Reference) []corev1.ServicePort {
+func (x *workloadIndex) selectReferencedPorts(service *corev1.Service, references []reference.Reference) []corev1.ServicePort {
 	var pods []*corev1.PodSpec
-	for _, w := range c.findBackends(service) {
+	for _, w := range x.findBackends(service) {
 		pods = append(pods, w.spec)
 	}
 	return SelectReferencedPorts(service, references, pods)
 }
 
 // allowPublic admits every source to the ports whose callers are not known.
-func (c *compiler) allowPublic(k object.Key, service *corev1.Service, published publication) {
+func (b *policyBuilder) allowPublic(k object.Key, service *corev1.Service, published publication) {
 	references := published.hooked
-	if !c.namesRouter() {
+	if !b.namesRouter() && len(published.routed) > 0 {
 		references = slices.Concat(references, published.routed)
-	}
-
-	if !c.namesRouter() && len(published.routed) > 0 {
-		c.requireRouter(k)
+		b.requireRouter(k)
 	}
 
 	ports := service.Spec.Ports
 	if !access.IsExposed(service) {
-		ports = c.selectReferencedPorts(service, references)
+		ports = b.workloads.selectReferencedPorts(service, references)
 	}
-	c.admit(policy{cause: k, name: publicPolicy + k.Name}, nil, service, ports)
+	b.admit(policy{cause: k, name: publicPolicy + k.Name}, nil, service, ports)
 }
 
-func (c *compiler) allowHostPorts() {
-	for _, namespace := range c.listNamespaces() {
-		for _, w := range c.workloads[namespace] {
-			var ports []corev1.ServicePort
-			for _, container := range slices.Concat(w.spec.InitContainers, w.spec.Containers) {
-				for _, p := range container.Ports {
-					if p.HostPort != 0 {
-						ports = append(ports, corev1.ServicePort{Port: p.ContainerPort, Protocol: p.Protocol})
-					}
+func (b *policyBuilder) allowHostPorts() {
+	for _, w := range b.workloads.list() {
+		var ports []corev1.ServicePort
+		for _, container := range slices.Concat(w.spec.InitContainers, w.spec.Containers) {
+			for _, p := range container.Ports {
+				if p.HostPort != 0 {
+					ports = append(ports, corev1.ServicePort{Port: p.ContainerPort, Protocol: p.Protocol})
 				}
 			}
-			if w.spec.HostNetwork {
-				c.warn("%s uses the host network, where NetworkPolicies do not apply", w.key)
-			} else if len(ports) > 0 {
-				c.addPolicy(policy{
-					cause: w.key, namespace: namespace, name: hostPortPolicy + w.formatName(),
-					pods: w.selectPods(), ingress: []ingressRule{{Ports: listTargetPorts(ports)}},
-				})
-			}
+		}
+		if w.spec.HostNetwork {
+			b.warn("%s uses the host network, where NetworkPolicies do not apply", w.key)
+		} else if len(ports) > 0 {
+			b.addPolicy(policy{
+				cause: w.key, namespace: w.key.Namespace, name: hostPortPolicy + w.formatName(),
+				pods: w.selectPods(), ingress: []ingressRule{{Ports: listTargetPorts(ports)}},
+			})
 		}
 	}
 }

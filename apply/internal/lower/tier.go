@@ -20,7 +20,7 @@ const HintBatchClass = "create it once per cluster with 'kubectl create priority
 
 // compileBatchTier gives batch pods a low priority, and keeps their disruptions from
 // counting as a Job's failures. Their requests stay.
-func (c *compiler) compileBatchTier() {
+func compileBatchTier(c *compiler) {
 	for _, d := range c.documents {
 		if !bytes.Contains(d.Object.JSON(), []byte(api.AnnotationTier)) {
 			continue // without decoding it
@@ -33,7 +33,7 @@ func (c *compiler) compileBatchTier() {
 		c.edit(k, func(tree map[string]any) {
 			if template.Spec.PriorityClassName == "" {
 				descend(tree, path+".spec")["priorityClassName"] = BatchClass
-				c.warnOfMissingBatchClass()
+				warnOfMissingBatchClass(c)
 			}
 			switch {
 			case !api.Job.Is(d.Object) && !api.CronJob.Is(d.Object):
@@ -54,7 +54,7 @@ func ignoreDisruptions(policy map[string]any) {
 }
 
 // warnOfMissingBatchClass leaves the warning to the plan if there is a cluster.
-func (c *compiler) warnOfMissingBatchClass() {
+func warnOfMissingBatchClass(c *compiler) {
 	if c.Facts.IsOffline() && !c.has(api.PriorityClass.Key("", BatchClass)) {
 		c.warn("batch pods cannot start without the PriorityClass %s; %s", BatchClass, HintBatchClass)
 	}

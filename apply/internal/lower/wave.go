@@ -13,7 +13,7 @@ import (
 
 // assignWaves puts each generated object into the wave of the first workload that needs
 // it, for Argo CD. Writ's planner orders them by itself. The first written documents are the user's.
-func (c *compiler) assignWaves(written int) {
+func assignWaves(c *compiler, written int, edges []edge) {
 	if !c.Exported {
 		return
 	}
@@ -31,8 +31,8 @@ func (c *compiler) assignWaves(written int) {
 		return
 	}
 
-	c.warnOfEarlyHooks()
-	instances := c.findInstanceWaves(waves, first)
+	warnOfEarlyHooks(c, edges)
+	instances := findInstanceWaves(c.state, waves, first)
 	for _, d := range c.documents[written:] {
 		annotations := d.Object.Meta().Annotations
 		wave, isKnown := instances[identifyInstance(d.Object)]
@@ -53,9 +53,9 @@ func (c *compiler) assignWaves(written int) {
 
 // findInstanceWaves returns the earliest wave of each instance's consumers. Those that are
 // instances themselves count as first.
-func (c *compiler) findInstanceWaves(waves map[object.Key]int, first int) map[string]int {
+func findInstanceWaves(s access.State, waves map[object.Key]int, first int) map[string]int {
 	instances := map[string]int{}
-	for _, d := range access.ListDependencies(c.state, "") {
+	for _, d := range access.ListDependencies(s, "") {
 		if d.Spec.Target.Class == "" || d.TargetService() == nil {
 			continue
 		}
@@ -78,8 +78,8 @@ func identifyInstance(o object.Object) string {
 }
 
 // warnOfEarlyHooks names the hooks that Argo CD runs before any wave, and so before their bindings.
-func (c *compiler) warnOfEarlyHooks() {
-	for _, e := range c.edges {
+func warnOfEarlyHooks(c *compiler, edges []edge) {
+	for _, e := range edges {
 		consumer := c.documents[c.index[access.ConsumerKey(e.Dependency)]].Object
 		hook, _ := annotation.ParseHook(consumer) // check reports an invalid one
 		if e.Spec.HasBindingFiles() && slices.Contains(hook.Before, annotation.Install) {

@@ -13,7 +13,7 @@ import (
 )
 
 // compileWorkflows replaces each Workflow by a ConfigMap with its spec.
-func (c *compiler) compileWorkflows() {
+func compileWorkflows(c *compiler) {
 	for i, d := range c.documents {
 		if !api.WorkflowKind.Is(d.Object) {
 			continue
@@ -27,7 +27,7 @@ func (c *compiler) compileWorkflows() {
 		if w.Spec.Schedule != "" && !w.Spec.Suspend && !c.Synced {
 			c.warn("the schedule of %s has no effect on Kubernetes unless the sync controller applies it; add a Source, or start its runs with 'writ run'", k)
 		}
-		c.annotateSteps(w)
+		annotateSteps(c, w)
 		o, err := encodeWorkflow(w)
 		switch {
 		case err != nil:
@@ -42,7 +42,7 @@ func (c *compiler) compileWorkflows() {
 
 // annotateSteps records on the CronJobs what w may do with them, where those who can
 // write only ConfigMaps cannot change it.
-func (c *compiler) annotateSteps(w *api.Workflow) {
+func annotateSteps(c *compiler, w *api.Workflow) {
 	for _, step := range w.Spec.Steps {
 		if k := api.CronJob.Key(w.Namespace, step.CronJob); c.has(k) {
 			c.edit(k, func(tree map[string]any) {

@@ -37,34 +37,40 @@ func selectWorkload(kind, name string) labels.Set {
 
 func (c *compiler) selectRelease() labels.Set { return labels.Set{labelRelease: shorten(c.Release)} }
 
+// workloadIndex has the release's workloads. byNamespace stays nil if the release skips Dependencies.
+type workloadIndex struct {
+	*compiler
+	byNamespace map[string][]workload
+}
+
 // labelPods gives pods the identity that Writ's cluster reads from their owners.
-func (c *compiler) labelPods() {
-	c.workloads = map[string][]workload{}
-	for _, d := range c.documents {
+func (x *workloadIndex) labelPods() {
+	x.byNamespace = map[string][]workload{}
+	for _, d := range x.documents {
 		template, path := api.PodTemplate(d.Object)
 		if template == nil {
 			continue
 		}
 		k := d.Object.Key()
-		identity := labels.Merge(c.selectRelease(), selectWorkload(k.Kind, k.Name))
+		identity := labels.Merge(x.selectRelease(), selectWorkload(k.Kind, k.Name))
 		if labels.Conflicts(identity, template.Labels) {
-			c.reject(k, "remove them from the pod's labels", "the labels %s, %s and %s are reserved", labelRelease, labelWorkload, labelKind)
+			x.reject(k, "remove them from the pod's labels", "the labels %s, %s and %s are reserved", labelRelease, labelWorkload, labelKind)
 		}
-		c.edit(k, func(tree map[string]any) {
+		x.edit(k, func(tree map[string]any) {
 			for name, value := range identity {
 				descend(tree, path+".metadata.labels")[name] = value
 			}
 		})
-		c.workloads[k.Namespace] = append(c.workloads[k.Namespace], workload{k, labels.Merge(template.Labels, identity), &template.Spec, template.Annotations})
+		x.byNamespace[k.Namespace] = append(x.byNamespace[k.Namespace], workload{k, labels.Merge(template.Labels, identity), &template.Spec, template.Annotations})
 	}
 }
 
 // selectBackends returns the labels of a Service's pods, or nil if it selects none.
-func (c *compiler) selectBackends(service *corev1.Service) labels.Set {
+func selectBackends(s access.State, service *corev1.Service) labels.Set {
 	if len(service.Spec.Selector) == 0 || service.Spec.Type == corev1.ServiceTypeExternalName {
 		return nil
 	}
-	offer := access.FindOffer(c.state, service.Namespace, service.Name)
+	offer := access.FindOffer(s, service.Namespace, service.Name)
 	if offer == nil || offer.Spec.Backend.Workload == nil {
 		return service.Spec.Selector
 	}
@@ -74,28 +80,28 @@ func (c *compiler) selectBackends(service *corev1.Service) labels.Set {
 // narrowServices limits a Service to the workload of its Offer, if it selects others too.
 // An egress rule cannot do that, because EKS opens a Service's address only to rules
 // whose labels are all in the Service's selector.
-func (c *compiler) narrowServices() {
-	if c.Settings.Dependencies != render.DependenciesEnforce {
+func (x *workloadIndex) narrowServices() {
+	if x.Settings.Dependencies != render.DependenciesEnforce {
 		return
 	}
 
-	for o := range c.state.List("", api.Service.Kind, "") {
-		service := access.Find[corev1.Service](c.state, o.Key())
+	for o := range x.state.List("", api.Service.Kind, "") {
+		service := access.Find[corev1.Service](x.state, o.Key())
 		if service == nil {
 			continue
 		}
 
-		offered := len(c.findBackends(service))
-		if offered == 0 || offered == len(c.findWorkloads(service.Namespace, service.Spec.Selector)) {
+		offered := len(x.findBackends(service))
+		if offered == 0 || offered == len(x.findWorkloads(service.Namespace, service.Spec.Selector)) {
 			continue
 		}
-		c.edit(o.Key(), func(tree map[string]any) {
-			for name, value := range c.selectBackends(service) {
+		x.edit(o.Key(), func(tree map[string]any) {
+			for name, value := range selectBackends(x.state, service) {
 				descend(tree, "spec.selector")[name] = value
 			}
 		})
 	}
-	c.indexState()
+	x.indexState()
 }
 
 // controllerLabels are on pods without being in their template.
@@ -105,12 +111,20 @@ var controllerLabels = map[string][]string{
 }
 
 // findBackends returns the release's workloads whose pods a Service may select.
-func (c *compiler) findBackends(service *corev1.Service) []workload {
-	return c.findWorkloads(service.Namespace, c.selectBackends(service))
+func (x *workloadIndex) findBackends(service *corev1.Service) []workload {
+	return x.findWorkloads(service.Namespace, selectBackends(x.state, service))
 }
 
-func (c *compiler) findWorkloads(namespace string, selector labels.Set) (found []workload) {
-	for _, w := range c.workloads[namespace] {
+// isServed reports whether a Service, which may be nil, is in the release and leads to its pods.
+func (x *workloadIndex) isServed(service *corev1.Service) bool {
+	if service == nil || !x.has(api.Service.Key(service.Namespace, service.Name)) {
+		return false
+	}
+	return len(service.Spec.Ports) > 0 && len(x.findBackends(service)) > 0
+}
+
+func (x *workloadIndex) findWorkloads(namespace string, selector labels.Set) (found []workload) {
+	for _, w := range x.byNamespace[namespace] {
 		matches := len(selector) > 0
 		for name, value := range selector {
 			matches = matches && (w.labels.Has(name) && w.labels[name] == value || slices.Contains(controllerLabels[w.key.Kind], name))
@@ -122,4 +136,12 @@ func (c *compiler) findWorkloads(namespace string, selector labels.Set) (found [
 	return found
 }
 
-func (c *compiler) listNamespaces() []string { return slices.Sorted(maps.Keys(c.workloads)) }
+func (x *workloadIndex) listNamespaces() []string { return slices.Sorted(maps.Keys(x.byNamespace)) }
+
+// list returns all workloads, sorted by namespace.
+func (x *workloadIndex) list() (all []workload) {
+	for _, namespace := range x.listNamespaces() {
+		all = append(all, x.byNamespace[namespace]...)
+	}
+	return all
+}
