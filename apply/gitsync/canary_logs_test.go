@@ -20,8 +20,8 @@ func TestCanaryLogsStayInTheirNamespace(t *testing.T) {
 	}
 
 	var log strings.Builder
-	p := &pass{source: source, object: encoded, env: controller.Env{Logger: slog.New(slog.NewTextHandler(&log, nil))}}
-	p.saveCanaryLogs(api.Deployment.Key("billing", "web"), []string{"card declined"})
+	s := &session{source: source, object: encoded, env: controller.Env{Logger: slog.New(slog.NewTextHandler(&log, nil))}}
+	saveCanaryLogs(s, api.Deployment.Key("billing", "web"), []string{"card declined"})
 
 	if status := fmt.Sprint(source.Status.CanaryLogs); strings.Contains(status, "declined") || !strings.Contains(status, "controller's log") {
 		t.Errorf("the status has %s", status)

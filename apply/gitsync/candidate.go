@@ -1,19 +1,16 @@
 package gitsync
 
 import (
-	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/render"
 )
 
 // candidate is a commit that is verified, rendered and decrypted for one Source.
@@ -22,7 +19,7 @@ type candidate struct {
 	signer    string
 	spec      specVersion
 	rendering *Rendering
-	made      *made
+	summary   summary
 	// isRecorded says that the documents are in the release, and rendering has no bundle.
 	isRecorded bool
 	// siblingKeys caches the objects that other Sources have at the commit.
@@ -37,8 +34,8 @@ type specVersion struct {
 
 func getSpecVersion(s *api.Source) specVersion { return specVersion{s.UID, s.Generation} }
 
-// made is a rendering in short.
-type made struct {
+// summary identifies a rendering by its release and digests.
+type summary struct {
 	release, digest string
 	documents       int
 	// settings and request are the SettingsDigest and SpecDigest of api.SourceStatus.
@@ -50,71 +47,25 @@ type made struct {
 // noSettings differs from the empty digest in the status of an earlier version.
 const noSettings = "none"
 
-// selectRendering replaces the decrypted p.rendering if its charts are upgraded and not installed.
-func (p *pass) selectRendering(ctx context.Context) error {
-	install := p.rendering
-	if install.RenderUpgrade == nil {
-		return nil
-	}
-
-	var upgrade *Rendering
-	renderUpgrade := func() (_ *render.Bundle, err error) {
-		p.loop.renders <- struct{}{}
-		defer func() { <-p.loop.renders }()
-
-		if upgrade, err = install.RenderUpgrade(ctx); err != nil {
-			return nil, err
-		}
-		return upgrade.Bundle, nil
-	}
-
-	selected, err := apply.SelectRendering(ctx, p.client, install.Bundle, renderUpgrade, p.buildPlanOptions())
-	if apierrors.IsForbidden(err) {
-		return suggestNamespace(p.source, install, err)
-	}
-	if err != nil || selected == install.Bundle {
-		return err
-	}
-
-	// The live commit stays an install while a later one is being rolled out.
-	s := p.before
-	isSuperseded := s.AppliedRevision == p.commit.String() && s.Rollout != nil && s.Rollout.Revision != s.AppliedRevision
-	wasInstall := s.Digest == install.Digest && s.Digest != upgrade.Digest
-	if !p.offline || !isSuperseded || !wasInstall {
-		p.rendering = upgrade
-	}
-	return nil
-}
-
-// buildCandidate decrypts and summarizes p.rendering.
-func (p *pass) buildCandidate(ctx context.Context) (*candidate, error) {
-	if err := p.decryptRendering(ctx); err != nil {
-		return nil, err
-	}
-
-	r := p.rendering
+func summarize(r *Rendering, source *api.Source, target apply.Target) (summary, error) {
 	whole, err := digestRendering(r)
 	if err != nil {
-		return nil, err
+		return summary{}, err
 	}
 
-	spec := &p.source.Spec
-	summary := &made{
+	spec := &source.Spec
+	s := summary{
 		release: r.Namespace + "/" + r.Release, digest: r.Digest, documents: len(r.Documents), whole: whole, settings: noSettings,
-		request: digestText(fmt.Sprintf("%q %q %q %t", spec.Path, spec.Environment, spec.Inputs, usesSubmodules(p.source))),
+		request: digestText(fmt.Sprintf("%q %q %q %t", spec.Path, spec.Environment, spec.Inputs, usesSubmodules(source))),
 	}
-	if r.Kubernetes != nil && !p.loop.o.Target.ServesWritKinds() {
+	if r.Kubernetes != nil && !target.ServesWritKinds() {
 		settings, err := json.Marshal(r.Kubernetes)
 		if err != nil {
-			return nil, fmt.Errorf("encode the project's settings: %w", err)
+			return summary{}, fmt.Errorf("encode the project's settings: %w", err)
 		}
-		summary.settings = digestText(string(settings))
+		s.settings = digestText(string(settings))
 	}
-
-	return &candidate{
-		commit: p.commit, signer: p.signer, spec: getSpecVersion(p.source), rendering: r, made: summary,
-		siblingKeys: map[specVersion]map[object.Key]bool{},
-	}, nil
+	return s, nil
 }
 
 // digestRendering covers every field of the bundle, also future ones, except the hashes
@@ -133,36 +84,27 @@ func digestRendering(r *Rendering) (string, error) {
 
 func digestText(text string) string { return fmt.Sprintf("%.12x", sha256.Sum256([]byte(text))) }
 
-// setCandidate makes c the subject of the pass.
-func (p *pass) setCandidate(c *candidate) {
-	p.candidate = c
-	p.commit = c.commit
-	p.signer = c.signer
-	p.rendering = c.rendering
-	p.made = c.made
-}
-
 // matchesApplied reports whether c has the documents and settings that were applied last.
 func (c *candidate) matchesApplied(s *api.SourceStatus) bool {
 	// Another version of Writ may digest the same settings differently.
-	sameSettings := s.SettingsDigest == "" || s.SettingsDigest == c.made.settings || c.hasAppliedOrigin(s)
-	return sameSettings && s.Digest == c.made.digest && s.Release == c.made.release
+	sameSettings := s.SettingsDigest == "" || s.SettingsDigest == c.summary.settings || c.hasAppliedOrigin(s)
+	return sameSettings && s.Digest == c.summary.digest && s.Release == c.summary.release
 }
 
 // hasAppliedOrigin reports whether c was rendered from the commit and spec that were applied last.
 func (c *candidate) hasAppliedOrigin(s *api.SourceStatus) bool {
-	return s.AppliedRevision == c.commit.String() && (s.SpecDigest == "" || s.SpecDigest == c.made.request)
+	return s.AppliedRevision == c.commit.String() && (s.SpecDigest == "" || s.SpecDigest == c.summary.request)
 }
 
 // matchesRollout reports whether c has the documents and settings that a rollout introduces.
 func (c *candidate) matchesRollout(r *api.SourceRollout) bool {
-	sameSettings := r.SettingsDigest == "" || r.SettingsDigest == c.made.settings || r.Revision == c.commit.String()
-	return sameSettings && r.Digest == c.made.digest
+	sameSettings := r.SettingsDigest == "" || r.SettingsDigest == c.summary.settings || r.Revision == c.commit.String()
+	return sameSettings && r.Digest == c.summary.digest
 }
 
 // hasBegun reports whether c is what the unfinished rollout of a status applies. c may be nil.
 func (c *candidate) hasBegun(s *api.SourceStatus) bool {
-	if c == nil || !isRollingOut(s) || s.Rollout.Revision != c.commit.String() || s.Rollout.Release != c.made.release {
+	if c == nil || !isRollingOut(s) || s.Rollout.Revision != c.commit.String() || s.Rollout.Release != c.summary.release {
 		return false
 	}
 	return c.matchesRollout(s.Rollout) || c.matchesApplied(s)

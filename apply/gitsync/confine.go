@@ -19,18 +19,18 @@ import (
 
 // confine refuses a plan that uses its author's rights outside the namespaces of a confined
 // Source. The first plan fixes the release's namespace, so that no later commit can choose another.
-func (p *pass) confine(ctx context.Context, plan *apply.Plan) error {
-	s := p.source
+func (a *attempt) confine(ctx context.Context, plan *apply.Plan) error {
+	s := a.source
 	if !s.Status.Confined || s.Spec.ServiceAccountName != "" {
 		return nil
 	}
 
 	home := cmp.Or(s.Status.ReleaseNamespace, plan.Namespace)
 	own := slices.Compact([]string{s.Namespace, home})
-	problem := findTrespass(plan, p.rendering.Documents, own)
+	problem := findTrespass(plan, a.candidate.rendering.Documents, own)
 	if problem == "" {
 		var err error
-		if problem, err = findUnofferedTarget(ctx, p.client, plan, own); err != nil {
+		if problem, err = findUnofferedTarget(ctx, a.client, plan, own); err != nil {
 			return err
 		}
 	}

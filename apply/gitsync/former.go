@@ -45,10 +45,10 @@ func listReleases(s *api.SourceStatus) []string {
 
 // isLeftBehind reports whether a release may still have objects that no Source syncs.
 func (p *pass) isLeftBehind(ctx context.Context, release string) bool {
-	namespace, name, _ := strings.Cut(release, "/")
-	record, err := getRelease(ctx, p.client, namespace, name)
+	record, err := getRelease(ctx, p.client, release)
 	if err != nil {
 		// The Source loses its rights in a namespace that is deleted.
+		namespace, _, _ := strings.Cut(release, "/")
 		_, err := p.env.Client.Get(ctx, api.Namespace.Key("", namespace))
 		return !apierrors.IsNotFound(err)
 	}

@@ -8,8 +8,8 @@
 // Source's status: whoever dies at any point leaves either the old state or the
 // new one, and the next looks again.
 //
-// A Source has two jobs. advance.go moves its release to the newest commit, which
-// load.go fetches and renders in the background. Whenever that fails, hangs or waits,
+// A Source has two jobs. attempt.go moves its release to the newest commit, which
+// loader.go fetches and renders in the background. Whenever that fails, hangs or waits,
 // maintain.go keeps the live revision true: it continues a begun rollout and repairs drift.
 //
 // How a directory becomes documents is for whoever starts the loop to say; this
@@ -358,9 +358,8 @@ func (l *Loop) sync(ctx context.Context, env controller.Env, k object.Key) (cont
 	l.heed(k, typed)
 	s := *typed // of which only the status is changed
 	s.Status.Conditions = slices.Clone(s.Status.Conditions)
-	p := &pass{loop: l, env: env, object: o, source: &s, before: &typed.Status, memory: l.memory(k), began: time.Now()}
+	p := &pass{session: &session{loop: l, env: env, object: o, source: &s, before: &typed.Status, memory: l.memory(k)}}
 	p.outbox = l.openOutbox(env, o, typed)
-	p.mark = s.Annotations[api.AnnotationSync]
 
 	delay, err := p.run(ctx)
 	l.wake(p.siblings, k) // afterwards, so that they do not slow this Source down

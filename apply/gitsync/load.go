@@ -5,9 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/cluster/api"
-	"github.com/writ-dev/writ/internal/phrase"
 )
 
 const (
@@ -21,8 +19,11 @@ const (
 // controller's workers, so that a hanging repository or program blocks none of them.
 type load struct {
 	began time.Time
-	// reader is a pass of its own, which has the result once done is closed.
-	reader *pass
+	// spec is the spec that is loaded, and mark the value of api.AnnotationSync that the load answers.
+	spec specVersion
+	mark string
+	// result is set once done is closed.
+	result loadResult
 	done   chan struct{}
 	// detached is set once no worker waits, so that the load has to wake its Source.
 	detached atomic.Bool
@@ -42,12 +43,12 @@ func (d *load) isRunning() bool {
 	}
 }
 
-// pollLoad starts a load if there is none. If that has ended, it moves the result into
-// the pass and returns true. ctx must outlive the pass.
-func (p *pass) pollLoad(ctx context.Context) bool {
+// pollLoad starts a load if there is none. If that has ended, it returns the load,
+// and otherwise nil. ctx must outlive the pass.
+func (p *pass) pollLoad(ctx context.Context) *load {
 	m := p.memory
 	if m.load == nil {
-		m.load = p.startLoad(ctx)
+		m.load = startLoad(ctx, *p.session)
 		select {
 		case <-m.load.done:
 		case <-time.After(loadWait):
@@ -55,118 +56,50 @@ func (p *pass) pollLoad(ctx context.Context) bool {
 		}
 	}
 	if m.load.isRunning() {
-		return false
+		return nil
 	}
 
-	reader := m.load.reader
+	d := m.load
 	m.load = nil
-	p.siblings = append(p.siblings, reader.siblings...)
-	if getSpecVersion(reader.source) != getSpecVersion(p.source) {
+	p.siblings = append(p.siblings, d.result.siblings...)
+	if d.spec != getSpecVersion(p.source) {
 		return p.pollLoad(ctx)
 	}
 
-	p.began = reader.began
-	p.mark = reader.mark
-	p.commit = reader.commit
-	p.reported = reader.reported
-	p.failure = reader.failure
-	p.source.Status.SkippedSubmodules = reader.source.Status.SkippedSubmodules
-	if reader.candidate != nil {
-		m.newest = reader.candidate
-		p.source.Status.Pins = reader.candidate.rendering.ImagePins
-		p.setCandidate(reader.candidate)
+	p.source.Status.SkippedSubmodules = d.result.skipped
+	if c := d.result.candidate; c != nil {
+		m.newest = c
+		p.source.Status.Pins = c.rendering.ImagePins
 	}
-	return true
+	return d
 }
 
-func (p *pass) startLoad(ctx context.Context) *load {
-	l := p.loop
-	d := &load{began: time.Now(), reader: p.fork(), done: make(chan struct{})}
-	d.reader.source = new(*p.source)
-	r := l.join(p.source, p.memory)
-	since := l.wanted(p.memory)
+// startLoad takes a copy of the session, because the load may outlive the pass.
+func startLoad(ctx context.Context, s session) *load {
+	s.source = new(*s.source)
+	d := &load{began: time.Now(), spec: getSpecVersion(s.source), mark: s.source.Annotations[api.AnnotationSync], done: make(chan struct{})}
+	l := s.loop
+	r := l.join(s.source, s.memory)
+	since := l.wanted(s.memory)
 
 	l.loads.Go(func() {
 		l.loadSlots <- struct{}{}
 		ctx, cancel := context.WithTimeout(ctx, passTime)
-		d.reader.readCommit(ctx, r, since)
+		d.result = (&loader{session: &s}).loadNewest(ctx, r, since)
 		cancel()
 		<-l.loadSlots
 
 		close(d.done)
 		if d.detached.Load() {
-			l.enqueue(keyOf(d.reader.source))
+			l.enqueue(keyOf(s.source))
 		}
 	})
 	return d
 }
 
-// readCommit sets the candidate or the failure, from a fetch that began after since.
-func (p *pass) readCommit(ctx context.Context, r *repository, since time.Time) {
-	remote, err := p.remote(ctx)
-	if err != nil {
-		p.fail(api.SourceFetched, reasonSecret, true, err)
-		return
-	}
-
-	tree, moved, err := r.open(ctx, p.loop.o, remote, getSigners(p.source), since)
-	defer tree.close()
-	if moved {
-		p.siblings = p.loop.members(r.id, tree.changed)
-	}
-	p.memory.fetched = tree.fetched
-	if err == nil || git.ReasonOf(err) == git.Unverified {
-		p.reported = tree.Commit
-	}
-	if err != nil {
-		reason := git.ReasonOf(err)
-		p.fail(api.SourceFetched, string(reason), reason == git.Unreachable || reason == git.Failed, err)
-		return
-	}
-
-	p.commit = tree.Commit
-	p.signer = tree.signer
-	p.source.Status.SkippedSubmodules = phrase.KeepFirst(tree.skipped, maxLines)
-	if c := p.memory.newest; c != nil && c.commit == p.commit && c.spec == getSpecVersion(p.source) {
-		p.candidate = c // rendering is hermetic
-		return
-	}
-
-	if !p.checkInputs(ctx, nil) {
-		return
-	}
-
-	p.rendering, err = r.render(ctx, p.loop, p.source, tree.tree)
-	if err == nil {
-		if !p.checkInputs(ctx, p.rendering.KnownSecretInputs) {
-			return
-		}
-
-		if err := p.decryptRendering(ctx); err != nil {
-			p.fail(api.SourceRendered, reasonDecrypt, true, err)
-			return
-		}
-		err = p.selectRendering(ctx)
-	}
-	if err != nil {
-		p.fail(api.SourceRendered, reasonRender, ctx.Err() != nil || transient(err), err)
-		return
-	}
-	if p.candidate, err = p.buildCandidate(ctx); err != nil {
-		p.fail(api.SourceRendered, reasonDecrypt, true, err)
-	}
-}
-
-func getSigners(s *api.Source) git.Signers {
-	if s.Spec.Verify == nil {
-		return git.Signers{}
-	}
-	return git.Signers{AllowedSigners: s.Spec.Verify.AllowedSigners, OpenPGP: s.Spec.Verify.OpenPGPKeys}
-}
-
-// isOutdated reports whether a sync was requested after the load of this pass began.
-func (p *pass) isOutdated() bool {
+// isOutdated reports whether a sync was requested after a load began.
+func (p *pass) isOutdated(d *load) bool {
 	p.loop.mu.Lock()
 	defer p.loop.mu.Unlock()
-	return p.mark != p.source.Annotations[api.AnnotationSync] || p.memory.asked.After(p.began) || p.memory.woken.After(p.began)
+	return d.mark != p.source.Annotations[api.AnnotationSync] || p.memory.asked.After(d.began) || p.memory.woken.After(d.began)
 }

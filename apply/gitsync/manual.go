@@ -3,6 +3,7 @@ package gitsync
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -56,7 +57,7 @@ func findOwner(ctx context.Context, sources, releases api.Client, plan *apply.Pl
 		}
 	}
 	// The release also names a Source that the user may not read.
-	r, err := getRelease(ctx, releases, plan.Namespace, plan.Release)
+	r, err := getRelease(ctx, releases, plan.Namespace+"/"+plan.Release)
 	if err != nil || !strings.HasPrefix(r.Spec.AppliedBy, appliedByPrefix) {
 		return nil
 	}
@@ -70,14 +71,14 @@ func findOwner(ctx context.Context, sources, releases api.Client, plan *apply.Pl
 
 // describeManualChange names the rollback, apply or deletion of the release that
 // the plan would revert, or returns "".
-func (p *pass) describeManualChange() string {
+func (p *proposal) describeManualChange() string {
 	switch r := p.release.Spec; {
 	case p.isRollingBackByHand():
 		return fmt.Sprintf("the unfinished rollback to revision %d by %s", r.Journal.Rollback, r.Journal.By)
 	case p.plan.Empty(), !p.hasSyncedRelease(), p.repeatsRelease(), strings.HasPrefix(r.AppliedBy, appliedByPrefix):
 		return ""
 	case p.release.ResourceVersion == "":
-		return "the deletion of release " + p.made.release
+		return "the deletion of release " + p.candidate.summary.release
 	case r.Rollback > 0:
 		return fmt.Sprintf("the rollback to revision %d by %s (revision %d)", r.Rollback, r.AppliedBy, r.Revision)
 	default:
@@ -86,15 +87,14 @@ func (p *pass) describeManualChange() string {
 }
 
 // isRollingBackByHand reports whether a user's rollback is at a hook or a wave, and so has no revision yet.
-func (p *pass) isRollingBackByHand() bool {
+func (p *proposal) isRollingBackByHand() bool {
 	j := p.release.Spec.Journal
 	return j.Rollback > 0 && !strings.HasPrefix(j.By, appliedByPrefix) && p.hasSyncedRelease()
 }
 
 // hasSyncedRelease reports whether the Source has applied the release, or has begun to.
-func (p *pass) hasSyncedRelease() bool {
-	s := p.before
-	return s.Release == p.made.release || s.Rollout != nil && s.Rollout.Release == p.made.release
+func (p *proposal) hasSyncedRelease() bool {
+	return slices.Contains(listReleases(p.base), p.candidate.summary.release)
 }
 
 // isManualRollback reports whether the release's revision is a user's rollback.
@@ -108,51 +108,50 @@ func isUndoneByHand(rollout *api.SourceRollout, r *api.Release) bool {
 }
 
 // isInterruptedByRollback reports whether a user's rollback has come during this pass.
-func (p *pass) isInterruptedByRollback(ctx context.Context) bool {
-	r, err := getRelease(ctx, p.client, p.rendering.Namespace, p.rendering.Release)
+func (a *attempt) isInterruptedByRollback(ctx context.Context) bool {
+	r, err := getRelease(ctx, a.client, a.candidate.summary.release)
 	if err != nil {
 		return false
 	}
 
-	hasBegun := r.Spec.Journal.Rollback > 0 && p.release.Spec.Journal.Rollback == 0
-	return hasBegun || isUndoneByHand(p.source.Status.Rollout, r)
+	hasBegun := r.Spec.Journal.Rollback > 0 && a.release.Spec.Journal.Rollback == 0
+	return hasBegun || isUndoneByHand(a.source.Status.Rollout, r)
 }
 
 // continuesRollout reports whether the plan has the commit or the documents of an unfinished rollout.
-func (p *pass) continuesRollout() bool {
-	r := p.before.Rollout
-	if !isRollingOut(p.before) || r.Release != p.made.release {
+func (g *gate) continuesRollout() bool {
+	r := g.base.Rollout
+	if !isRollingOut(g.base) || r.Release != g.candidate.summary.release {
 		return false
 	}
-	return r.Revision == p.commit.String() || p.candidate.matchesRollout(r)
+	return r.Revision == g.candidate.commit.String() || g.candidate.matchesRollout(r)
 }
 
 // repeatsRelease reports whether the plan has the documents of the release's revision. A
 // rollback can restore other settings under the same digest.
-func (p *pass) repeatsRelease() bool {
-	addsRevision := p.plan.Record != nil && !p.plan.Record.Amends
-	revertsSettings := p.release.Spec.Rollback > 0 && addsRevision && !p.loop.o.Target.ServesWritKinds()
+func (p *proposal) repeatsRelease() bool {
+	revertsSettings := p.release.Spec.Rollback > 0 && addsRevision(p.plan) && !p.target.ServesWritKinds()
 	return p.release.Spec.Digest == p.plan.Digest && !revertsSettings
 }
 
 // revertsRollback reports whether the plan would restore the documents that were
 // rolled back. Resuming a Source asks for exactly that, so it does not count.
-func (p *pass) revertsRollback() bool {
+func (g *gate) revertsRollback() bool {
 	// An upgrade of Writ may render the same commit differently.
-	sameCommit := p.before.Digest != "" && p.candidate.hasAppliedOrigin(p.before)
-	isSame := sameCommit || p.candidate.matchesApplied(p.before)
-	isPartial := p.before.PartialRevision == p.commit.String()
+	sameCommit := g.base.Digest != "" && g.candidate.hasAppliedOrigin(g.base)
+	isSame := sameCommit || g.candidate.matchesApplied(g.base)
+	isPartial := g.base.PartialRevision == g.candidate.commit.String()
 
 	switch {
-	case meta.IsStatusConditionTrue(p.before.Conditions, api.SourceSuspended):
+	case meta.IsStatusConditionTrue(g.base.Conditions, api.SourceSuspended):
 		return false
-	case p.isRollingBackByHand():
-		return isSame || isPartial || p.continuesRollout()
-	case p.continuesRollout() && isUndoneByHand(p.before.Rollout, p.release):
-		return p.describeManualChange() != ""
+	case g.isRollingBackByHand():
+		return isSame || isPartial || g.continuesRollout()
+	case g.continuesRollout() && isUndoneByHand(g.base.Rollout, g.release):
+		return g.describeManualChange() != ""
 	}
 
 	// A rollback also ends a partial apply, and then leaves the release complete.
-	isComplete := p.release.Annotations[api.AnnotationIncomplete] == "" && p.release.Spec.PendingHooks != string(apply.PhasePre)
-	return p.release.Spec.Rollback > 0 && p.describeManualChange() != "" && (isSame || isPartial && isComplete)
+	isComplete := g.release.Annotations[api.AnnotationIncomplete] == "" && g.release.Spec.PendingHooks != string(apply.PhasePre)
+	return g.release.Spec.Rollback > 0 && g.describeManualChange() != "" && (isSame || isPartial && isComplete)
 }

@@ -30,32 +30,32 @@ func newCounts() *counts {
 func (l *Loop) Metrics() *metrics.Set { return &l.counts.set }
 
 // observe counts a pass.
-func (m *counts) observe(p *pass) {
-	namespace, name := p.source.Namespace, p.source.Name
-	m.syncs.Add(1, namespace, name, p.outcome())
-	m.failing.Set(number(p.source.DescribeFailure() != ""), namespace, name)
-	m.suspended.Set(number(p.source.Spec.Suspend), namespace, name)
-	if p.source.Spec.Suspend {
+func (m *counts) observe(r *report) {
+	namespace, name := r.source.Namespace, r.source.Name
+	m.syncs.Add(1, namespace, name, r.formatResult())
+	m.failing.Set(number(r.source.DescribeFailure() != ""), namespace, name)
+	m.suspended.Set(number(r.source.Spec.Suspend), namespace, name)
+	if r.source.Spec.Suspend {
 		return
 	}
-	m.duration.Observe(time.Since(p.began).Seconds(), namespace, name)
-	m.ready.Set(number(p.applied && len(p.unready) == 0), namespace, name)
-	m.waiting.Set(number(p.pending != nil), namespace, name)
-	m.applied.Set(float64(p.source.Status.AppliedAt.Unix()), namespace, name)
+	m.duration.Observe(time.Since(r.began).Seconds(), namespace, name)
+	m.ready.Set(number(r.applied && len(r.unready) == 0), namespace, name)
+	m.waiting.Set(number(r.pending != nil), namespace, name)
+	m.applied.Set(float64(r.source.Status.AppliedAt.Unix()), namespace, name)
 }
 
-// outcome is what came of a pass, in a word.
-func (p *pass) outcome() string {
+// formatResult returns the label "result" of a pass.
+func (r *report) formatResult() string {
 	switch {
-	case p.source.Spec.Suspend:
+	case r.source.Spec.Suspend:
 		return "suspended"
-	case p.failure != nil:
-		return p.failure.reason
-	case p.pending != nil:
+	case r.failure != nil:
+		return r.failure.reason
+	case r.pending != nil:
 		return "waiting"
-	case len(p.drift) > 0:
+	case len(r.drift) > 0:
 		return "drifted"
-	case p.result != nil:
+	case r.result != nil:
 		return "applied"
 	}
 	return "unchanged"

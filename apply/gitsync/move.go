@@ -17,16 +17,20 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// mover is the apply.Mover of one pass. It renders the Sources that follow the same
+// mover is the apply.Mover of one plan. It renders the Sources that follow the same
 // ref of the same repository, so the order in which they sync does not matter. Of
 // other Sources it knows only their status and their release.
 type mover struct {
-	pass *pass
+	session   *session
+	candidate *candidate
+	offline   bool
 	// sources are all others, once they are needed.
 	sources []*api.Source
 	listed  bool
 	// awaited are the objects that another Source has yet to give up.
 	awaited []object.Key
+	// siblings are the Sources to wake.
+	siblings []object.Key
 	// failure is a transient error that kept a Source from being rendered.
 	failure error
 }
@@ -38,8 +42,8 @@ func keyOf(s *api.Source) object.Key { return api.SourceKind.Key(s.Namespace, s.
 
 func (m *mover) listOthers(ctx context.Context) (_ []*api.Source, err error) {
 	if !m.listed {
-		m.sources, err = listVisibleSources(ctx, m.pass.env.Client, m.pass.source.Namespace)
-		m.sources = slices.DeleteFunc(m.sources, func(s *api.Source) bool { return s.UID == m.pass.source.UID || s.DeletionTimestamp != nil })
+		m.sources, err = listVisibleSources(ctx, m.session.env.Client, m.session.source.Namespace)
+		m.sources = slices.DeleteFunc(m.sources, func(s *api.Source) bool { return s.UID == m.session.source.UID || s.DeletionTimestamp != nil })
 		m.listed = err == nil
 	}
 	return m.sources, err
@@ -56,7 +60,7 @@ func (m *mover) FindSuccessor(ctx context.Context, live object.Object) (string, 
 		}
 		if wants && m.isEntitled(ctx, s, live) {
 			if awaits {
-				m.pass.siblings = append(m.pass.siblings, keyOf(s))
+				m.siblings = append(m.siblings, keyOf(s))
 			}
 			return "Source " + s.Namespace + "/" + s.Name, nil
 		}
@@ -67,7 +71,7 @@ func (m *mover) FindSuccessor(ctx context.Context, live object.Object) (string, 
 // isEntitled reports whether a Source could delete an object itself. Otherwise a
 // tenant could keep another's objects from being pruned.
 func (m *mover) isEntitled(ctx context.Context, s *api.Source, live object.Object) bool {
-	c, err := m.pass.loop.connectAs(ctx, m.pass.env.Client, s)
+	c, err := m.session.loop.connectAs(ctx, m.session.env.Client, s)
 	if err == nil {
 		_, err = c.Transact(ctx, api.Transaction{DryRun: true, Operations: []api.Operation{{Action: api.ActionDelete, Object: live, UID: live.Meta().UID}}})
 	}
@@ -91,23 +95,23 @@ func (m *mover) MayTakeOver(ctx context.Context, k object.Key, holder *api.Relea
 	}
 	if inDocuments {
 		m.awaited = append(m.awaited, k)
-		if !slices.Contains(m.pass.before.Awaiting, k) { // it may be waiting for approval to delete the object
-			m.pass.siblings = append(m.pass.siblings, keyOf(s))
+		if !slices.Contains(m.session.before.Awaiting, k) { // it may be waiting for approval to delete the object
+			m.siblings = append(m.siblings, keyOf(s))
 		}
 	}
 	return !inDocuments, nil
 }
 
-// findDocument reports whether another Source has an object at the commit of this pass.
+// findDocument reports whether another Source has an object at the commit of the candidate.
 func (m *mover) findDocument(ctx context.Context, s *api.Source, k object.Key) (has, known bool) {
-	own := m.pass.source.Spec
+	own := m.session.source.Spec
 	if strings.TrimSuffix(s.Spec.Repo, ".git") != strings.TrimSuffix(own.Repo, ".git") || s.Spec.Ref != own.Ref {
 		return false, false
 	}
 
-	cache := m.pass.candidate.siblingKeys
+	cache := m.candidate.siblingKeys
 	keys, listed := cache[getSpecVersion(s)]
-	if !listed && m.pass.offline {
+	if !listed && m.offline {
 		return true, true // nothing that it may have is deleted or taken
 	}
 	if !listed && m.failure == nil {
@@ -122,16 +126,15 @@ func (m *mover) findDocument(ctx context.Context, s *api.Source, k object.Key) (
 // listKeys returns the objects of a Source, or nil if it does not render, which it
 // reports itself. All passes of a commit share the result.
 func (m *mover) listKeys(ctx context.Context, s *api.Source) map[object.Key]bool {
-	p := m.pass
-	r := p.loop.join(p.source, p.memory)
-	remote, err := p.remote(ctx)
+	r := m.session.loop.join(m.session.source, m.session.memory)
+	remote, err := m.session.remote(ctx)
 	if err != nil {
 		m.failure = err
 		return nil
 	}
-	tree, _, err := r.open(ctx, p.loop.o, remote, git.Signers{}, time.Time{})
+	tree, _, err := r.open(ctx, m.session.loop.o, remote, git.Signers{}, time.Time{})
 	defer tree.close()
-	if err != nil || tree.ID != p.commit.ID {
+	if err != nil || tree.ID != m.candidate.commit.ID {
 		m.failure = cmp.Or(err, errors.New("a newer commit has arrived"))
 		return nil
 	}
@@ -143,9 +146,9 @@ func (m *mover) listKeys(ctx context.Context, s *api.Source) map[object.Key]bool
 		return keys
 	}
 	var keys map[object.Key]bool
-	if renderings, err := p.loop.render(ctx, request); err == nil {
+	if renderings, err := m.session.loop.render(ctx, request); err == nil {
 		one := renderings[0]
-		keys, err = apply.ListKeys(ctx, p.client, one.Bundle, apply.Options{Release: one.Release, Namespace: one.Namespace, Target: p.loop.o.Target})
+		keys, err = apply.ListKeys(ctx, m.session.client, one.Bundle, apply.Options{Release: one.Release, Namespace: one.Namespace, Target: m.session.loop.o.Target})
 		if transient(err) {
 			m.failure = err
 		}

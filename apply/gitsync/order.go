@@ -11,6 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 
+	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/object"
@@ -18,30 +19,32 @@ import (
 
 // ordering is a depth-first walk over the direct and indirect dependencies of a Source.
 type ordering struct {
-	pass    *pass
+	session *session
+	commit  git.Commit
 	visited map[object.Key]bool
 	// blocked explains the first dependency that is not ready.
 	blocked error
 }
 
-// checkDependencies reports whether the commit may be applied now. Correcting
+// checkDependencies returns why a candidate may not be applied now, or nil. Correcting
 // the drift of an applied commit does not wait, nor does a rollout that has begun.
-func (p *pass) checkDependencies(ctx context.Context) bool {
-	o := ordering{pass: p, visited: map[object.Key]bool{}}
-	cycle := o.visit(ctx, p.source, []string{p.source.Namespace + "/" + p.source.Name}, "")
-	isNew := p.before.AppliedRevision != p.commit.String() || !p.candidate.matchesApplied(p.before)
+func checkDependencies(ctx context.Context, s *session, c *candidate) (f *failure) {
+	o := ordering{session: s, commit: c.commit, visited: map[object.Key]bool{}}
+	cycle := o.visit(ctx, s.source, []string{s.source.Namespace + "/" + s.source.Name}, "")
+	isNew := s.before.AppliedRevision != c.commit.String() || !c.matchesApplied(s.before)
 	switch {
 	case cycle != nil:
-		p.fail(api.SourceApplied, reasonCycle, false, fmt.Errorf(".spec.dependsOn has a cycle: %s", strings.Join(cycle, " -> ")))
-	case o.blocked != nil && isNew && !p.candidate.hasBegun(p.before):
-		p.fail(api.SourceApplied, DependencyNotReady, true, o.blocked)
+		f = newFailure(api.SourceApplied, reasonCycle, false, fmt.Errorf(".spec.dependsOn has a cycle: %s", strings.Join(cycle, " -> ")))
+	case o.blocked != nil && isNew && !c.hasBegun(s.before):
+		f = newFailure(api.SourceApplied, DependencyNotReady, true, o.blocked)
 	default:
 		o.visited = nil
 	}
-	p.loop.mu.Lock()
-	defer p.loop.mu.Unlock()
-	p.memory.awaited = o.visited
-	return p.failure == nil
+
+	s.loop.mu.Lock()
+	defer s.loop.mu.Unlock()
+	s.memory.awaited = o.visited
+	return f
 }
 
 // visit returns the first cycle below s. path leads to s and includes it. hidden is
@@ -60,15 +63,15 @@ func (o *ordering) visit(ctx context.Context, s *api.Source, path []string, hidd
 			continue
 		}
 		o.visited[k] = true
-		if hidden == "" && !o.pass.mayRead(ctx, k) {
+		if hidden == "" && !o.mayRead(ctx, k) {
 			hidden = name
 		}
-		other, err := getSource(ctx, o.pass.env.Client, k)
+		other, err := getSource(ctx, o.session.env.Client, k)
 		if err == nil {
 			if cycle := o.visit(ctx, other, append(path, name), hidden); cycle != nil {
 				return cycle
 			}
-			err = o.pass.checkReady(other)
+			err = o.checkReady(other)
 		}
 		if err != nil && hidden != "" {
 			o.blocked = cmp.Or(o.blocked, describeHiddenWait(hidden))
@@ -84,20 +87,20 @@ func describeHiddenWait(source string) error {
 }
 
 // mayRead reports whether the status of the synced Source may describe another.
-func (p *pass) mayRead(ctx context.Context, k object.Key) bool {
-	if k.Namespace == p.source.Namespace {
+func (o *ordering) mayRead(ctx context.Context, k object.Key) bool {
+	if k.Namespace == o.session.source.Namespace {
 		return true
 	}
-	_, err := p.client.Get(ctx, k)
+	_, err := o.session.client.Get(ctx, k)
 	return err == nil || apierrors.IsNotFound(err)
 }
 
-func (p *pass) checkReady(other *api.Source) error {
+func (o *ordering) checkReady(other *api.Source) error {
 	if other.Status.ObservedGeneration != other.Generation || !meta.IsStatusConditionTrue(other.Status.Conditions, api.SourceReady) {
 		return errors.New("it is not ready")
 	}
-	if own := p.source.Spec; other.Spec.Repo == own.Repo && other.Spec.Ref == own.Ref && other.Status.AppliedRevision != p.commit.String() {
-		return fmt.Errorf("it has not applied %s", p.commit)
+	if own := o.session.source.Spec; other.Spec.Repo == own.Repo && other.Spec.Ref == own.Ref && other.Status.AppliedRevision != o.commit.String() {
+		return fmt.Errorf("it has not applied %s", o.commit)
 	}
 	return nil
 }

@@ -20,28 +20,27 @@ func NewSecretInputError(name string) error {
 		"and pass --decryption-secret, or create it with 'kubectl create secret' and refer to it by name", name)
 }
 
-// checkInputs fails the pass if one of the Source's inputs is among secrets, and erases the values of
+// checkInputs fails if one of the Source's inputs is among secrets, and erases the values of
 // those. It also fails if one was erased before, so that no commit is applied without its input.
-func (p *pass) checkInputs(ctx context.Context, secrets []string) (ok bool) {
-	inputs := p.source.Spec.Inputs
+func (l *loader) checkInputs(ctx context.Context, secrets []string) *failure {
+	inputs := l.source.Spec.Inputs
 	for _, name := range slices.Sorted(maps.Keys(inputs)) {
 		if inputs[name] == api.ErasedInput || slices.Contains(secrets, name) && inputs[name] != "" {
-			err := p.eraseInputs(ctx, secrets)
+			err := l.eraseInputs(ctx, secrets)
 			note := fmt.Errorf("change the secret's value, and run 'writ sync add --update' with --unset input=%s", name)
-			p.fail(api.SourceRendered, reasonSecretInput, err != nil, errors.Join(NewSecretInputError(name), note, err))
-			return false
+			return newFailure(api.SourceRendered, reasonSecretInput, err != nil, errors.Join(NewSecretInputError(name), note, err))
 		}
 	}
-	return true
+	return nil
 }
 
 // eraseInputs replaces the stored values of some inputs, and drops kubectl's copy of them.
-func (p *pass) eraseInputs(ctx context.Context, names []string) error {
+func (l *loader) eraseInputs(ctx context.Context, names []string) error {
 	if len(names) == 0 {
 		return nil
 	}
 
-	o, err := p.env.Client.Get(ctx, keyOf(p.source))
+	o, err := l.env.Client.Get(ctx, keyOf(l.source))
 	if err != nil {
 		return err
 	}
@@ -56,6 +55,6 @@ func (p *pass) eraseInputs(ctx context.Context, names []string) error {
 	}
 
 	o, _ = object.FromTree(tree) // its identity is unchanged
-	_, err = p.env.Client.Update(ctx, o)
+	_, err = l.env.Client.Update(ctx, o)
 	return err
 }

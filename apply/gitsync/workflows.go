@@ -65,15 +65,15 @@ func (l *Loop) driveWorkflows(ctx context.Context, env controller.Env) error {
 }
 
 // describeUndrivenSchedules returns a warning for each scheduled Workflow that this loop will not start.
-func (p *pass) describeUndrivenSchedules() (warnings []string) {
-	if p.loop.o.Target.ServesWritKinds() || p.loop.drivesWorkflows.Load() {
+func (l *Loop) describeUndrivenSchedules(r *Rendering) (warnings []string) {
+	if l.o.Target.ServesWritKinds() || l.drivesWorkflows.Load() {
 		return nil
 	}
-	if p.rendering.Bundle == nil {
+	if r.Bundle == nil {
 		return nil // it continues a rollout from the recorded documents
 	}
 
-	for _, d := range p.rendering.Bundle.Documents {
+	for _, d := range r.Bundle.Documents {
 		if !api.WorkflowKind.Is(d.Object) {
 			continue
 		}
@@ -134,8 +134,7 @@ func (s *supervisor) readSource(ctx context.Context, k object.Key) (*sourceDrive
 	if err != nil {
 		return nil, nil, err // a sync reports this, and an unreadable release
 	}
-	namespace, name, _ := strings.Cut(source.Status.Release, "/")
-	release, err := getRelease(ctx, c, namespace, name)
+	release, err := getRelease(ctx, c, source.Status.Release)
 	if err != nil {
 		return nil, nil, err
 	}
