@@ -10,14 +10,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/writ-dev/writ/cluster/controllers"
-
 	"github.com/google/go-cmp/cmp"
 	"sigs.k8s.io/yaml"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
+	"github.com/writ-dev/writ/cluster/controllers"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/registry"
 	"github.com/writ-dev/writ/internal/testenv"
@@ -43,7 +42,7 @@ func TestAccessEqualsGrants(t *testing.T) {
 				b := parseDocuments(t, slices.Sorted(maps.Values(docs))...)
 				p, err := apply.Compute(t.Context(), w.user, b, apply.Options{Release: "app", Namespace: namespace})
 				if err == nil {
-					_, err = apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: b, Accept: acceptAll(p)})
+					_, err = applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{Bundle: b, Accept: acceptAll(p)})
 				}
 				if err != nil {
 					continue // such as a Dependency on a port that the Service lacks

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
@@ -19,7 +20,7 @@ func TestAdviceAfterFailedWave(t *testing.T) {
 	w := newWorld(t)
 	wantHint := func(p *apply.Plan, want string) {
 		t.Helper()
-		list := diag.From(apply.NewRun(w.user, p, apply.RunOptions{Poll: true}).Execute(t.Context()))
+		list := diag.From(execute(t.Context(), w.user, p, apply.CommitOptions{Deadline: time.Now()}))
 		if len(list) == 0 || !strings.Contains(list[len(list)-1].Hint, want) {
 			t.Errorf("got %#v, want the hint %q", list, want)
 		}
@@ -65,7 +66,7 @@ func TestAdviceAfterInterruptedDelete(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = apply.Apply(t.Context(), stoppingClient{w.user}, p, apply.CommitOptions{Accept: acceptAll(p)})
+	_, err = applyWithoutWait(t.Context(), stoppingClient{w.user}, p, apply.CommitOptions{Accept: acceptAll(p)})
 	const want = "run 'writ delete app -n default' to resume"
 	if list := diag.From(err); len(list) == 0 || list[len(list)-1].Hint != want {
 		t.Errorf("got %#v, want the hint %q", list, want)

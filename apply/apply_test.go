@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -13,8 +12,6 @@ import (
 	"testing"
 	"testing/fstest"
 	"time"
-
-	"github.com/writ-dev/writ/render/frontend"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -27,6 +24,7 @@ import (
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/frontend"
 )
 
 // world is a registry over a real store; user is who applies.
@@ -108,7 +106,7 @@ func (w *world) plan(b *render.Bundle) *apply.Plan {
 func (w *world) apply(b *render.Bundle) *apply.Plan {
 	w.t.Helper()
 	p := w.plan(b)
-	if _, err := apply.Apply(w.t.Context(), w.user, p, apply.CommitOptions{Bundle: b}); err != nil {
+	if _, err := applyWithoutWait(w.t.Context(), w.user, p, apply.CommitOptions{Bundle: b}); err != nil {
 		w.t.Fatalf("apply: %v", err)
 	}
 	return p
@@ -232,7 +230,7 @@ func TestUpdateKeepsWhatOthersSet(t *testing.T) {
 	if image.Old != "web:1" || image.New != "web:2" || image.Pos.Line != 1 || image.Pos.Column < 2 {
 		t.Errorf("image change is %+v", image)
 	}
-	if _, err := apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: next}); err != nil {
+	if _, err := applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{Bundle: next}); err != nil {
 		t.Fatal(err)
 	}
 	tree := w.get(k).Tree()
@@ -307,9 +305,9 @@ func TestStalePlan(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			_, err = apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: b})
-			if _, ok := errors.AsType[*apply.StaleError](err); !ok {
-				t.Fatalf("error is %v, want a StaleError", err)
+			_, err = applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{Bundle: b})
+			if findStatus(err) != apply.Stale {
+				t.Fatalf("error is %v, want a stale plan", err)
 			}
 			if !strings.Contains(err.Error(), c.want) || len(diag.From(err)) == 0 || diag.From(err)[0].Code != "STALE" {
 				t.Errorf("error is %q, want %q", err, c.want)
@@ -344,7 +342,7 @@ func TestStatusIsNoDrift(t *testing.T) {
 	w.change(w.system, k, func(tree map[string]any) {
 		tree["metadata"].(map[string]any)["annotations"] = map[string]any{"deployment.kubernetes.io/revision": "1"}
 	})
-	if _, err := apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: b}); err != nil {
+	if _, err := applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{Bundle: b}); err != nil {
 		t.Fatal(err)
 	}
 	live := w.get(k)
@@ -366,7 +364,7 @@ func TestReplaceImmutable(t *testing.T) {
 	if p.Objects[0].Action != apply.Replace || !strings.Contains(p.Objects[0].Why, "selector") {
 		t.Fatalf("plan is %+v", p.Objects[0])
 	}
-	if _, err := apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: b}); err != nil {
+	if _, err := applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{Bundle: b}); err != nil {
 		t.Fatal(err)
 	}
 	if got := w.get(k).Meta().UID; got == uid {
@@ -397,7 +395,7 @@ func TestReplaceJob(t *testing.T) {
 	if p, _, err = apply.Decode(encode(t, p)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := apply.Apply(t.Context(), w.user, p, apply.CommitOptions{}); err != nil {
+	if _, err := applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{}); err != nil {
 		t.Fatalf("apply the plan of a file: %v", err)
 	}
 	if p := w.plan(b); !p.Empty() {
@@ -430,10 +428,10 @@ func TestSecretsStaySecret(t *testing.T) {
 	if err := json.Unmarshal(encoded, &read); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := apply.Apply(t.Context(), w.user, &read, apply.CommitOptions{}); err == nil || !strings.Contains(err.Error(), "does not hold the values") {
+	if _, err := applyWithoutWait(t.Context(), w.user, &read, apply.CommitOptions{}); err == nil || !strings.Contains(err.Error(), "does not hold the values") {
 		t.Errorf("applying a sealed plan by itself: %v", err)
 	}
-	if _, err := apply.Apply(t.Context(), w.user, &read, apply.CommitOptions{Bundle: b}); err != nil {
+	if _, err := applyWithoutWait(t.Context(), w.user, &read, apply.CommitOptions{Bundle: b}); err != nil {
 		t.Fatalf("applying a sealed plan with its bundle: %v", err)
 	}
 	live := w.get(api.Secret.Key("default", "creds"))
@@ -479,11 +477,11 @@ func TestSecretsCannotBeGuessed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: other})
+	_, err = applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{Bundle: other})
 	if list := diag.From(err); len(list) != 1 || list[0].Code != "STALE" || !strings.Contains(list[0].Message, "Secret values") {
 		t.Errorf("another value was applied: %v", err)
 	}
-	if _, err := apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: one}); err != nil {
+	if _, err := applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{Bundle: one}); err != nil {
 		t.Error(err)
 	}
 }
@@ -545,7 +543,7 @@ func TestAdoptAsIs(t *testing.T) {
 	if !p.Empty() || !p.Asks() {
 		t.Errorf("empty %v, asks %v", p.Empty(), p.Asks())
 	}
-	if _, err := apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: b}); err != nil {
+	if _, err := applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{Bundle: b}); err != nil {
 		t.Fatal(err)
 	}
 	if p := w.plan(b); p.Asks() || p.Record != nil {
@@ -573,7 +571,7 @@ func TestHandOver(t *testing.T) {
 	if err := p.Print(&out, false); err != nil || !strings.Contains(out.String(), "adopted from release default/app") {
 		t.Errorf("printed (%v):\n%s", err, &out)
 	}
-	if _, err := apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: b}); err != nil {
+	if _, err := applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{Bundle: b}); err != nil {
 		t.Fatal(err)
 	}
 	live := w.get(k)
@@ -710,7 +708,7 @@ func TestPlanIsAValue(t *testing.T) {
 	if d := cmp.Diff(string(encoded), string(again)); d != "" {
 		t.Errorf("plan read back differs:\n%s", d)
 	}
-	res, err := apply.Apply(t.Context(), w.user, &read, apply.CommitOptions{})
+	res, err := applyWithoutWait(t.Context(), w.user, &read, apply.CommitOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -890,6 +888,6 @@ func FuzzPlan(f *testing.F) {
 			t.Skip()
 		}
 		_ = p.Print(io.Discard, true)
-		_, _ = apply.Apply(t.Context(), w.user, &p, apply.CommitOptions{})
+		_, _ = applyWithoutWait(t.Context(), w.user, &p, apply.CommitOptions{})
 	})
 }

@@ -2,7 +2,6 @@ package apply_test
 
 import (
 	"context"
-	"errors"
 	"testing"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -69,8 +68,8 @@ func TestLateCommit(t *testing.T) {
 						w.apply(bundle(t, configMap("a", "k", value)))
 					}
 				}}
-				res, err := apply.Apply(t.Context(), c, w.plan(bundle(t, configMap("a", "k", "1"))), apply.CommitOptions{})
-				if test.commits && (err != nil || res.Release != 1) || !test.commits && !errors.As(err, new(*apply.StaleError)) {
+				res, err := applyWithoutWait(t.Context(), c, w.plan(bundle(t, configMap("a", "k", "1"))), apply.CommitOptions{})
+				if test.commits && (err != nil || res.Release != 1) || !test.commits && findStatus(err) != apply.Stale {
 					t.Errorf("after %d reads: %+v, %v", reads, res, err)
 				}
 			}
@@ -95,7 +94,7 @@ func (l *leaderless) List(ctx context.Context, k api.Kind, o api.ListOptions) (*
 func TestWaitBeginsDuringElection(t *testing.T) {
 	w := newWorld(t)
 	p := w.apply(bundle(t, configMap("a", "k", "1")))
-	if err := apply.Wait(t.Context(), &leaderless{Client: w.user}, p.Goal(), func(apply.Progress) {}); err != nil {
+	if err := await(t.Context(), &leaderless{Client: w.user}, p, func(apply.Progress) {}); err != nil {
 		t.Error(err)
 	}
 }

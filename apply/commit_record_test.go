@@ -1,11 +1,10 @@
 package apply_test
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/writ-dev/writ/apply"
 )
@@ -15,11 +14,11 @@ func TestStaleAfterUnfinishedApply(t *testing.T) {
 	late := strings.Replace(configMap("late", "k", "1"), `"name"`, `"annotations":{"argocd.argoproj.io/sync-wave":"1"},"name"`, 1)
 	b := bundle(t, job("work", ""), late)
 	first, second := w.plan(b), w.plan(b)
-	if err := apply.NewRun(w.user, first, apply.RunOptions{Poll: true}).Execute(t.Context()); !errors.Is(err, context.DeadlineExceeded) {
+	if err := execute(t.Context(), w.user, first, apply.CommitOptions{Deadline: time.Now()}); findStatus(err) != apply.Pending {
 		t.Fatal(err)
 	}
 
-	_, err := apply.Apply(t.Context(), w.user, second, apply.CommitOptions{})
+	_, err := applyWithoutWait(t.Context(), w.user, second, apply.CommitOptions{})
 	if text := fmt.Sprint(err); !strings.Contains(text, "an unfinished apply") || strings.Contains(text, "revision 0") {
 		t.Errorf("got %v", err)
 	}

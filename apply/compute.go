@@ -7,24 +7,21 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
-	"sync"
+	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"sigs.k8s.io/structured-merge-diff/v7/fieldpath"
-
 	"github.com/writ-dev/writ/apply/git"
-	"github.com/writ-dev/writ/apply/internal/canaryplan"
-	"github.com/writ-dev/writ/apply/internal/facts"
-	"github.com/writ-dev/writ/apply/internal/order"
+	"github.com/writ-dev/writ/apply/internal/change"
+	"github.com/writ-dev/writ/apply/internal/desired"
+	"github.com/writ-dev/writ/apply/internal/display"
+	"github.com/writ-dev/writ/apply/internal/impact"
+	"github.com/writ-dev/writ/apply/internal/manifest"
+	"github.com/writ-dev/writ/apply/internal/order/schedule"
+	"github.com/writ-dev/writ/apply/internal/plan"
 	"github.com/writ-dev/writ/apply/internal/record"
-	"github.com/writ-dev/writ/apply/internal/request"
-	"github.com/writ-dev/writ/apply/internal/webhook"
-	"github.com/writ-dev/writ/apply/secret"
+	"github.com/writ-dev/writ/apply/internal/state"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -44,12 +41,6 @@ type Options struct {
 	// Origin is the project's repository, if that is known. The release of another
 	// repository is an error without Adopt.
 	Origin git.Origin
-	// Rollback is the number of the revision that the bundle restores, or zero if the
-	// plan is not a rollback. [ComputeRollback] sets it.
-	Rollback int64
-	// Restores is the revision that Rollback names. If it is zero, Compute reads it
-	// from the cluster.
-	Restores Revision
 	// Undoes is the plan whose failure caused the rollback, if any.
 	Undoes *Plan
 	// TrustHistory allows a rollback or a delete hook to make changes that the author
@@ -88,9 +79,11 @@ type Options struct {
 	// RevokeNow ends the access of a removed Dependency with the commit, even if the apply
 	// replaces its consumer's pods. Without it, the old pods keep that access until they end.
 	RevokeNow bool
-	// Defaulted includes defaulted fields in [Plan.Drift]. Otherwise they are only
+	// Defaulted includes defaulted fields in the plan's Drift. Otherwise they are only
 	// counted.
 	Defaulted bool
+	// Details sets [Plan.ShowsDetails].
+	Details bool
 	// IgnoreFields lists fields to ignore in addition to those in the documents'
 	// [api.AnnotationIgnoreFields].
 	IgnoreFields []IgnoreRule
@@ -106,43 +99,62 @@ type Options struct {
 	// Observe indicates that the cluster's namespaces default to observe mode, in which
 	// undeclared connections are allowed. It affects only warnings.
 	Observe bool
-	// Poll indicates that the plan will run with [RunOptions.Poll]. Such a run
-	// routinely stops between stages, so the plan omits the warning about resuming an
-	// incomplete apply.
-	Poll bool
+	// IsSynced says that a controller applies the plan with [CommitOptions.Deadline]. Such an apply
+	// routinely stops between steps, so the plan omits the warning about resuming one.
+	IsSynced bool
 	// CheckPrometheusURL, if set, returns an error if canaries may not query a URL that
 	// the project names. A caller that applies the projects of others must set it.
 	CheckPrometheusURL func(*url.URL) error
 
-	// keep and orphan are objects that the bundle lacks and that are not deleted.
-	// Those in keep stay in the release.
-	keep, orphan []object.Key
+	// from has what the functions of this package know about the origin of the bundle.
+	from desired.Options
+	// kept and orphaned are objects that the bundle lacks and that are not deleted.
+	// Those in kept stay in the release.
+	kept, orphaned []object.Key
 	// restarted are the workloads whose pods are replaced anyway, so that they get new defaults.
 	restarted []object.Key
-	// repairs is the revision of ComputeRepair.
-	repairs int64
-	// completes says that Rollback is the current revision, for ComputeRemainder.
-	completes bool
 }
 
-// Mover tells [Compute] about the pending documents of other releases, so that an
-// object that moves between two releases is neither deleted nor rejected.
-type Mover interface {
-	// FindSuccessor describes the release that will adopt live, an object that is no
-	// longer in the bundle. If it returns "", the object is pruned.
-	FindSuccessor(ctx context.Context, live object.Object) (string, error)
-	// MayTakeOver reports whether the plan may adopt the object k from holder, the
-	// release that owns it. holder is nil if no owner is known. inDocuments reports
-	// whether holder's current revision contains the object.
-	MayTakeOver(ctx context.Context, k object.Key, holder *api.Release, inDocuments bool) (bool, error)
+// The types that [Options] refer to.
+type (
+	// Mover tells [Compute] about the pending documents of other releases.
+	Mover = change.Mover
+	// IgnoreRule selects fields that keep their live values.
+	IgnoreRule = change.IgnoreRule
+	// ProtocolReader is a client that can tell the protocol levels of the members of Writ's cluster.
+	ProtocolReader = desired.ProtocolReader
+)
+
+func (o Options) buildRef() plan.Ref {
+	return plan.Ref{Release: o.Release, Namespace: cmp.Or(o.Namespace, "default"), Target: o.Target}
+}
+
+func (o Options) buildDesiredOptions() desired.Options {
+	d := o.from
+	d.Ref, d.Source, d.Origin = o.buildRef(), o.Source, o.Origin
+	d.Forget, d.SkipsDeleteHooks = o.Forget, o.SkipHooks || o.Orphan
+	d.Adopt, d.FormerReleases, d.HasMover, d.IsSynced = o.Adopt, o.FormerReleases, o.Mover != nil, o.IsSynced
+	return d
+}
+
+func (o Options) buildChangeOptions() change.Options {
+	c := change.Options{
+		ForceFields: o.ForceFields, IgnoreFields: o.IgnoreFields, RevertAdditions: o.RevertAdditions, ListsDefaulted: o.Defaulted,
+		KeepData: o.KeepData, PruneClaims: o.PruneClaims, Orphan: o.Orphan, KeepRevisions: o.KeepRevisions, Mover: o.Mover,
+		Kept: o.kept, Orphaned: o.orphaned, Restarted: o.restarted, By: o.By, TrustHistory: o.TrustHistory,
+	}
+	if o.Undoes != nil {
+		c.Undoes = &o.Undoes.Plan
+	}
+	return c
 }
 
 // Compute returns the plan that applies b as the release o.Release. It writes nothing:
 // a server-side dry run validates the changes and predicts their result.
 //
 // Rejected documents are reported as a [diag.List] with source positions. Field
-// conflicts are not an error here; they are listed in [Plan.Conflicts]. Encrypted
-// Secrets in b must be decrypted first.
+// conflicts are not an error here; the plan lists them. Encrypted Secrets in b must be
+// decrypted first.
 func Compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*Plan, error) {
 	if o.Release == "" {
 		return nil, errors.New("plan: the release has no name")
@@ -150,421 +162,143 @@ func Compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 	if err := b.CheckDecrypted(); err != nil {
 		return nil, err
 	}
-	if o.Namespace == "" {
-		o.Namespace = "default"
-	}
+
 	var err error
-	for range attempts {
-		var plan *Plan
-		plan, err = compute(ctx, c, b, o)
+	for range plan.Attempts {
+		var p *Plan
+		p, err = compute(ctx, c, b, o)
 		if due, isDue := errors.AsType[defaultsDueError](err); isDue {
 			o.restarted = slices.Concat(o.restarted, due)
 			continue
 		}
-		if errors.Is(err, errMoved) {
+		if errors.Is(err, plan.ErrMoved) {
 			continue
 		}
-		if err != nil {
-			return nil, err
+		if err != nil || !o.KeepData {
+			return p, err
 		}
 
-		if holders := plan.listDeletedHolders(); o.KeepData && len(holders) > 0 {
-			o.keep = slices.Concat(o.keep, holders)
-			continue
+		holders := impact.ListDeletedHolders(&p.Plan)
+		if len(holders) == 0 {
+			return p, nil
 		}
-		plan.bundle = b
-		return plan, nil
+		o.kept = slices.Concat(o.kept, holders)
 	}
-	return nil, fmt.Errorf("plan, after %d attempts: %w", attempts, err)
+	return nil, fmt.Errorf("plan, after %d attempts: %w", plan.Attempts, err)
 }
 
-// attempts bounds how often a plan is computed, or committed, anew because the
-// cluster moved in between. Status updates alone make that happen.
-const attempts = 8
+// defaultsDueError names the workloads for which the plan must be computed again.
+type defaultsDueError []object.Key
 
-// errMoved means that objects changed between reading them and the rehearsal.
-var errMoved = errors.New("objects keep changing while the plan is computed")
+func (e defaultsDueError) Error() string {
+	return "new defaults are due for " + display.ListSome(manifest.FormatKeys(e))
+}
 
+// compute takes a bundle through the stages once.
 func compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*Plan, error) {
-	var namespaces []string
-	if o.Mover != nil { // to find the release that an object comes from
-		for doc := range documentsOf(b) {
-			namespaces = append(namespaces, doc.Namespace())
-		}
-	}
-	r, err := readRelease(ctx, c, o, namespaces...)
-	if err != nil {
-		return nil, err
-	}
-	given := b
-	kinds := newKinds(c, documentsOf(b))
-	if b, err = kinds.place(ctx, b, o.Namespace, o.Target); err != nil {
-		return nil, err
-	}
-	if !o.restores() { // a revision is restored as it was
-		if b, err = b.WithDefaults(); err != nil {
-			return nil, err
-		}
-	}
-
-	p := newPlanner(c, kinds, b, o)
-	p.release, p.given, p.warnings = r, given, r.Warnings
-	if err := p.checkRepository(); err != nil {
-		return nil, err
-	}
-	p.openFacts(ctx, p.findStatedFacts())
-	if p.cluster, err = clusterID(ctx, c); err != nil {
-		return nil, err
-	}
-	if err := p.resolveIdentity(ctx); err != nil {
-		return nil, err
-	}
-	if err := p.backend.compileBundle(ctx, p); err != nil {
-		return nil, err
-	}
-	if err := p.readOtherReleases(ctx); err != nil {
-		return nil, err
-	}
-	p.recorded = p.bundle
-	if p.origins, err = p.findOrigins(ctx, b); err != nil {
-		return nil, err
-	}
-	p.pack = sync.OnceValues(func() ([]byte, error) { return record.Pack(slices.Collect(documentsOf(p.recorded)), p.origins) })
-	if err := p.addHomeNamespace(ctx); err != nil {
-		return nil, err
-	}
-	if err := p.separateHooks(); err != nil {
-		return nil, err
-	}
-	var reads errgroup.Group
-	reads.Go(func() error { return r.LoadPrevious(ctx, c) })
-	liveErr := p.live.expect(ctx, p.keys())
-	if err := cmp.Or(reads.Wait(), liveErr); err != nil {
-		return nil, err
-	}
-	if p.mask, err = readMask(ctx, p.live, p.keys(), b); err != nil {
-		return nil, err
-	}
-
-	p.warnIfIncomplete()
-	p.warnIfCanaryIsUndone()
-	if r.Damage != nil {
-		p.warnings = append(p.warnings, fmt.Sprintf("revision %d cannot be rolled back to: %v", r.Spec.Revision, r.Damage))
-	}
-	if o.Rollback > 0 {
-		p.skipLostSecrets()
-	}
-
-	if o.repairs > 0 {
-		err = p.planRepair(ctx)
-	} else {
-		err = p.planRevision(ctx)
-	}
+	wanted, err := desired.Build(ctx, c, b, o.buildDesiredOptions())
 	if err != nil {
 		return nil, err
 	}
 
-	if err := p.verifyRollback(ctx); err != nil {
+	changes, err := change.Compute(ctx, wanted, o.buildChangeOptions())
+	if err != nil {
 		return nil, err
 	}
-	return p.finish(ctx)
+	if due := changes.ListDueDefaults(nil); len(due) > 0 && wanted.Repairs == 0 {
+		return nil, defaultsDueError(due)
+	}
+
+	course, err := schedule.Build(ctx, changes, schedule.Options{
+		SkipsCanaries: o.SkipCanaries, RevokesNow: o.RevokeNow, CheckPrometheusURL: o.CheckPrometheusURL,
+	})
+	if err != nil {
+		return nil, err
+	}
+	if len(course.Restarted) > 0 {
+		if due := changes.ListDueDefaults(course.Restarted); len(due) > 0 {
+			return nil, defaultsDueError(due)
+		}
+	}
+
+	effects, err := impact.Assess(ctx, impact.Input{Changes: changes, Schedule: course, SkipsCanaries: o.SkipCanaries, Observe: o.Observe})
+	if err != nil {
+		return nil, err
+	}
+
+	p := &Plan{ShowsDetails: o.Details, bundle: b, options: o, origins: wanted.Origins}
+	return p, p.assemble(ctx, changes, course, effects)
 }
 
-// planRevision plans the changes that the documents ask for, and their stages.
-func (p *planner) planRevision(ctx context.Context) error {
-	if p.options.Forget {
-		if err := p.loadDeleteHooks(ctx); err != nil {
-			return err
+// assemble fills a plan with the results of the stages.
+func (p *Plan) assemble(ctx context.Context, changes *change.Set, course *schedule.Result, effects *impact.Result) error {
+	cluster, err := state.ReadClusterID(ctx, changes.Cluster.Client)
+	if err != nil {
+		return err
+	}
+	handover, err := impact.PlanHandover(ctx, changes)
+	if err != nil {
+		return err
+	}
+
+	o := p.options
+	p.Plan = plan.Plan{
+		Ref: changes.Ref, Cluster: cluster, ClusterName: o.ClusterName, Server: o.Server, Digest: changes.Given.Digest, Source: o.Source,
+		Rollback: changes.Rollback, Revision: changes.Revision, Created: time.Now().UTC().Truncate(time.Second),
+		Kinds: changes.Cluster.Kinds.Recall(), Objects: changes.ListObjects(), Steps: course.Steps, Finished: changes.Finished, DeleteHooks: changes.DeleteHooks,
+		Impact: effects.Impact, Held: len(changes.Record.Spec.Inventory), RevokesNow: o.RevokeNow,
+		Conflicts: changes.Conflicts, Drift: changes.Drift, Defaulted: changes.Defaulted,
+		Others: handover.Records, Rename: handover.Rename, IsDeletion: o.Forget, Waiver: o.Waiver,
+	}
+
+	p.protect(changes.FindUnprotected(), changes.Record.Object)
+	if changes.Renamed != nil {
+		p.protect(changes.FindUnprotected(), changes.Renamed.Object)
+	}
+
+	for i, x := range p.Objects {
+		p.Objects[i].Disruption = effects.Disruptions[x.Key]
+		if losses := impact.ListLosses(&p.Plan, x); len(losses) > 0 {
+			p.Objects[i].DataLoss = losses[0].Text
 		}
 	}
-	p.findChangedDeleteHooks()
+	p.Risks = p.ListRisks()
 
-	p.skipFinishedJobs()
-	if err := p.planDocuments(ctx); err != nil {
-		return err
+	isSuperseded := func(text string) bool {
+		return slices.ContainsFunc(effects.Superseded, func(prefix string) bool { return strings.HasPrefix(text, prefix) })
 	}
-	if err := p.prune(ctx); err != nil {
-		return err
-	}
-	if err := p.planTemplateGrowth(ctx); err != nil {
-		return err
+	p.Warnings = slices.Concat(
+		changes.State.Warnings, slices.DeleteFunc(slices.Clone(changes.Warnings), isSuperseded), course.Warnings, handover.Warnings, effects.Warnings,
+	)
+
+	p.Record, err = buildRecord(p, changes, course)
+	return err
+}
+
+// protect turns on the protections of a plan, except those that are off in the settings and
+// in the release, which may be zero. So the apply that turns one off is still protected.
+func (p *Plan) protect(settings render.Unprotected, release object.Object) {
+	recorded := settings
+	if !release.IsZero() {
+		recorded = record.ReadUnprotected(release)
 	}
 
-	p.backend.orderItems(p.items)
-	if err := p.dryRun(ctx); err != nil {
-		return err
-	}
-	if err := p.planClaimGrowth(ctx); err != nil {
-		return err
-	}
-	p.planJobResults()
-
-	if err := p.planHookStages(ctx); err != nil {
-		return err
-	}
-	if err := p.planOrder(ctx); err != nil {
-		return err
-	}
-	if due := p.listDueDefaults(); len(due) > 0 {
-		return defaultsDueError(due)
-	}
-	if err := p.planLogins(ctx); err != nil {
-		return err
-	}
-	if err := p.planRotations(); err != nil {
-		return err
-	}
-	p.warnAboutRouting()
-	if err := p.warnOfTerminatingClaims(ctx); err != nil {
-		return err
-	}
-	if err := p.planWaves(ctx); err != nil {
-		return err
-	}
-	return p.planCanaries(ctx)
+	p.ProtectsData = p.ProtectsData || !settings.Data || !recorded.Data
+	p.ProtectsAvailability = p.ProtectsAvailability || !settings.Availability || !recorded.Availability
 }
 
 // ListKeys returns the set of objects that the release would contain after applying b,
 // including those generated for o.Target.
 func ListKeys(ctx context.Context, c api.Client, b *render.Bundle, o Options) (map[object.Key]bool, error) {
-	b, err := newKinds(c, documentsOf(b)).place(ctx, b, o.Namespace, o.Target)
-	if err != nil {
-		return nil, err
-	}
-	keys := map[object.Key]bool{}
-	for _, d := range slices.Concat(b.Documents, o.Target.backend().listGenerated(b, o.Release)) {
-		keys[d.Object.Key()] = true
-	}
-	return keys, nil
+	return desired.ListKeys(ctx, c, b, o.buildRef())
 }
 
-func newPlanner(c api.Client, k *kinds, b *render.Bundle, o Options) *planner {
-	return &planner{
-		client: c, backend: o.Target.backend(), kinds: k, live: newReader(c, k), bundle: b, options: o, sealer: secret.NewSealer(),
-		others: map[object.Key]*record.Holder{}, skipped: map[object.Key]bool{}, scaleTargets: map[string]map[string]bool{},
-		listed: map[object.Key][]object.Object{},
-	}
-}
-
-// planner is one computation of a plan.
-type planner struct {
-	client   api.Client
-	backend  backend
-	kinds    *kinds
-	live     *reader
-	bundle   *render.Bundle
-	options  Options
-	release  *record.Release
-	sealer   secret.Sealer
-	mask     secret.Mask
-	items    []*item
-	facts    *facts.Set
-	warnings []string
-	revision uint64
-	cluster  string
-	// given is the bundle as Compute received it.
-	given *render.Bundle
-	// unlisted is the Namespace that addHomeNamespace has added, if any.
-	unlisted object.Key
-	// renamed is the release that the plan renames, or nil.
-	renamed *record.Holder
-	// others are the releases that objects are taken over from.
-	others    map[object.Key]*record.Holder
-	conflicts []Conflict
-	drift     []Drift
-	defaulted int
-	// recorded is bundle with the skipped documents; pack encodes it once.
-	recorded *render.Bundle
-	pack     func() ([]byte, error)
-	skipped  map[object.Key]bool
-	// scaleTargets has, by namespace, the "Kind/name" of autoscaled workloads. The
-	// value is false if the plan prunes the autoscaler.
-	scaleTargets map[string]map[string]bool
-	// finished are the Jobs that their TTL has removed, and expiring the others with a TTL.
-	finished, expiring []object.Key
-	// results are those of the expiring Jobs.
-	results []api.JobResult
-	// awaited is api.ReleaseSpec.Awaiting.
-	awaited []object.Key
-	origins record.Origins
-	// dropsLeftovers says that an object which was left for later is gone.
-	dropsLeftovers bool
-	// provisioned are the workloads that the dry run wrote for instances.
-	provisioned []object.Object
-	// missingApprovals are those of the dry run.
-	missingApprovals []api.MissingApproval
-	// order is the result of planOrder.
-	order     order.Result
-	logins    []Login
-	newLogins []NewLogins
-	// listed caches listVisible.
-	listed map[object.Key][]object.Object
-	// stages is Plan.Stages.
-	stages []Stage
-	hookPlan
-}
-
-// item is one object on its way into a plan.
-type item struct {
-	ObjectPlan
-	kind   api.Kind
-	origin render.Origin
-	doc    object.Object
-	live   object.Object
-	// fileMask hides the values that a plan file lacks, for comparisons with that file.
-	fileMask secret.Mask
-	// withDefaults is the document with today's defaults, if doc withholds them.
-	withDefaults object.Object
-	// previous is the document as applied before, if it was.
-	previous   object.Object
-	comparison comparison
-	// result is what the object becomes; zero when deleted.
-	result object.Object
-	// immutable is the field that makes it a replacement.
-	immutable string
-	// rejection is why a replaced object cannot be updated.
-	rejection diag.List
-	// contents caches readContents.
-	contents *contents
-	// retainedFor is that of a pruned object's inventory entry.
-	retainedFor int64
-	// moved says that Options.Mover or a rename lets the release adopt the object.
-	moved bool
-	// hold is what the plan does to the old pods of a held Deployment.
-	hold canaryplan.Hold
-	// webhookFailure is what the server said of that webhook.
-	webhookFailure webhook.Failure
-	// isRecord marks a part of the release's history.
-	isRecord bool
-	// added are the hand-added fields to remove.
-	added []fieldpath.Path
-	// mark is the api.AnnotationRelease to apply, if the object needs one.
-	mark string
-	// retires says that a pruned workload serves until the release is ready.
-	retires bool
-	// recreation is set if an interrupted apply has deleted the workload but not its pods.
-	recreation *api.Recreation
-	// successor is the item that a deletion makes way for.
-	successor *item
-}
-
-// keys are all objects that the plan is about.
-func (p *planner) keys() []object.Key {
-	var keys []object.Key
-	for _, d := range p.bundle.Documents {
-		keys = append(keys, d.Object.Key())
-	}
-	for _, i := range p.release.Spec.Inventory {
-		keys = append(keys, record.ItemKey(i))
-	}
-	return keys
-}
-
-// base keeps a live object for the plan. tree is live without the server's fields.
-func (p *planner) base(live object.Object, tree map[string]any) (*Base, error) {
-	if secret.Is(live.Key()) {
-		tree = p.sealer.Tree(tree)
-	}
-	o, err := object.FromTree(tree)
-	if err != nil {
-		return nil, err
-	}
-	return &Base{UID: live.Meta().UID, ResourceVersion: live.Meta().ResourceVersion, Object: o, mask: p.mask}, nil
-}
-
-// finish makes the plan of the items.
-func (p *planner) finish(ctx context.Context) (*Plan, error) {
-	plan := &Plan{
-		Release: p.options.Release, Namespace: p.options.Namespace, Target: p.options.Target, Cluster: p.cluster,
-		ClusterName: p.options.ClusterName, Server: p.options.Server, ServerSideApply: true,
-		Digest: p.bundle.Digest, Source: p.options.Source, Rollback: p.options.Rollback,
-		Revision: p.revision, Created: time.Now().UTC().Truncate(time.Second),
-		Held: len(p.release.Spec.Inventory), Conflicts: p.conflicts, Drift: p.drift, Defaulted: p.defaulted,
-		Stages: p.stages, Finished: p.finished, DeleteHooks: p.deleteHooks, pruned: map[object.Key]object.Object{},
-		Interruptions: convertInterruptions(p.order), Logins: p.logins, NewLogins: p.newLogins,
-		RevokesNow: p.options.RevokeNow, isDeletion: p.options.Forget, waiver: p.options.Waiver,
-	}
-	plan.protect(p.findUnprotected(), p.release.Object)
-	if p.renamed != nil {
-		plan.protect(p.findUnprotected(), p.renamed.Object)
-	}
-	if p.options.Forget {
-		plan.resumeHint = "run " + plan.formatCommand("delete") + " to resume"
-	}
-	if err := p.planHookStops(ctx, plan); err != nil {
-		return nil, err
-	}
-	if err := p.findCascades(ctx); err != nil {
-		return nil, err
-	}
-	if err := p.planLiveConfigs(ctx); err != nil {
-		return nil, err
-	}
-	plan.Objects = slices.Grow(plan.Objects, len(p.items))
-	for _, it := range p.items {
-		plan.Objects = append(plan.Objects, it.ObjectPlan)
-		if it.Action == Delete && p.needsMark(it.Key) {
-			plan.pruned[it.Key] = it.live
-		}
-	}
-	if err := p.planRename(ctx, plan); err != nil {
-		return nil, err
-	}
-	plan.Rollouts, plan.Capacity = p.rollouts()
-	p.readers()
-	p.warnOfEarlyRestarts()
-	p.warnAboutPredecessors()
-	err := p.warnAboutQuotas(ctx, plan.Rollouts)
-	if err != nil {
-		return nil, err
-	}
-	if err := p.checkNeeds(); err != nil {
-		return nil, err
-	}
-	if err := p.backend.predictProblems(ctx, p); err != nil {
-		return nil, err
-	}
-	if err := p.planProvisioned(ctx, plan); err != nil {
-		return nil, err
-	}
-	if err := p.planInstances(ctx, plan); err != nil {
-		return nil, err
-	}
-	if err := p.planUnusedClaims(ctx, plan); err != nil {
-		return nil, err
-	}
-	if err := p.planAccess(ctx, plan); err != nil {
-		return nil, err
-	}
-	plan.recordRisks()
-	plan.MissingApprovals = p.planApprovals()
-	if plan.Record, err = p.buildRecord(plan); err != nil {
-		return nil, err
-	}
-	if err := p.recordNotes(plan); err != nil {
-		return nil, err
-	}
-	for _, h := range p.others {
-		rec, err := buildHandover(h, plan)
-		if err != nil {
-			return nil, err
-		}
-		plan.Others = append(plan.Others, *rec)
-	}
-	slices.SortFunc(plan.Others, func(a, b Record) int { return compareKeys(a.Object.Key(), b.Object.Key()) })
-	plan.Warnings = p.warnings
-	return plan, nil
-}
-
-// clusterID identifies a cluster as is usual: by the UID of its namespace
-// kube-system. It is empty where one may not read that.
-func clusterID(ctx context.Context, c api.Client) (string, error) {
-	o, err := request.Get(ctx, c, api.Namespace.Key("", "kube-system"))
-	if apierrors.IsForbidden(err) || err == nil && o.IsZero() {
-		return "", nil
-	}
-	if err != nil {
-		return "", err
-	}
-	return o.Meta().UID, nil
+// SelectRendering returns the bundle to plan for sources with Helm charts: install, which
+// was rendered with .Release.IsInstall, or the result of renderUpgrade.
+//
+// An install stays one until its documents or Secret values change, so repeating or resuming
+// it applies the same documents. Decrypt install first: encrypted values are not compared.
+// Of o, only Release, Namespace, Target, Adopt and FormerReleases are used.
+func SelectRendering(ctx context.Context, c api.Client, install *render.Bundle, renderUpgrade func() (*render.Bundle, error), o Options) (*render.Bundle, error) {
+	return desired.SelectRendering(ctx, c, install, renderUpgrade, o.buildDesiredOptions())
 }

@@ -1,8 +1,6 @@
 package apply_test
 
 import (
-	"errors"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -46,7 +44,7 @@ func (w *world) expectInterruptionRefused(p *apply.Plan, b *render.Bundle, why s
 
 	web := api.Deployment.Key("default", "web")
 	before := w.get(web).Meta().ResourceVersion
-	_, err := apply.Apply(w.t.Context(), w.user, p, apply.CommitOptions{Bundle: b})
+	_, err := applyWithoutWait(w.t.Context(), w.user, p, apply.CommitOptions{Bundle: b})
 
 	problems := diag.From(err)
 	if len(problems) != 1 || problems[0].Code != "UNAVAILABLE" {
@@ -67,10 +65,10 @@ func TestInterruptionNeedsConsent(t *testing.T) {
 	b := bundle(t, service("web"), formatRecreated("web:2"))
 	w.expectInterruptionRefused(w.plan(b), b, "Recreate")
 
-	if _, err := apply.Apply(t.Context(), w.user, w.plan(b), apply.CommitOptions{Accept: []string{"interrupt:deployment/api"}}); err == nil {
+	if _, err := applyWithoutWait(t.Context(), w.user, w.plan(b), apply.CommitOptions{Accept: []string{"interrupt:deployment/api"}}); err == nil {
 		t.Fatal("the consent for another workload is enough")
 	}
-	if _, err := apply.Apply(t.Context(), w.user, w.plan(b), apply.CommitOptions{Accept: acceptsWeb}); err != nil {
+	if _, err := applyWithoutWait(t.Context(), w.user, w.plan(b), apply.CommitOptions{Accept: acceptsWeb}); err != nil {
 		t.Fatal(err)
 	}
 
@@ -145,7 +143,6 @@ func TestEditedPlanNeedsConsentToInterruption(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		p.RevokesNow = false
 		w.expectInterruptionRefused(savePlan(t, p, omitBoth), b, "lose access")
 	})
 }
@@ -196,12 +193,12 @@ func TestAutomaticRollbackMayInterrupt(t *testing.T) {
 	w := newServingWorld(t, service("web"), formatRecreated("web:1"))
 	b := bundle(t, service("web"), formatRecreated("web:2"))
 
-	err := apply.NewRun(w.user, w.plan(b), apply.RunOptions{
+	err := execute(t.Context(), w.user, w.plan(b), apply.CommitOptions{
 		Bundle: b, Accept: acceptsWeb,
 		Timeout: 50 * time.Millisecond, Rollback: &apply.RollbackOptions{},
-	}).Execute(t.Context())
+	})
 
-	if back, ok := errors.AsType[*apply.RollbackError](err); !ok || !back.Committed {
+	if back := findResult(err).Rollback; back == nil || back.Result == nil || !back.Result.IsCommitted {
 		t.Fatalf("got %v, want a committed rollback", err)
 	}
 }
@@ -222,12 +219,6 @@ func TestSavedPlanRevokesNow(t *testing.T) {
 		}
 		return p
 	}
-	listPolicies := func(p *apply.Plan) (policies []string) {
-		for _, policy := range p.RolloutPolicies {
-			policies = append(policies, policy.Name())
-		}
-		return policies
-	}
 
 	w.commitPlan(compute(service("db"), deployment("db", "db:1", ""), deployment("web", "web:1", ""), dependency("web-db", "web", "db", "80")), nil)
 	for _, name := range []string{"db", "web", "api"} {
@@ -236,14 +227,16 @@ func TestSavedPlanRevokesNow(t *testing.T) {
 
 	p := compute(strings.Replace(service("db"), "8080", "9090", 1), deployment("db", "db:2", ""), deployment("web", "web:2", ""))
 	saved := savePlan(t, p, func(*apply.Plan) {})
-	options := apply.RunOptions{Poll: true, NetworkDelay: -1, Timeout: time.Second,
+	options := apply.CommitOptions{Deadline: time.Now(), NetworkDelay: -1, Timeout: time.Second,
 		Accept: acceptAll(p)}
-	err := apply.NewRun(w.user, saved, options).ExecuteThrough(t.Context(), apply.PhaseApply)
-	if err != nil && !errors.As(err, new(*apply.WaveError)) {
-		t.Fatal(err)
+	if result := apply.NewRun(w.user, saved, options).Commit(t.Context()); result.Err != nil && result.Status != apply.Pending {
+		t.Fatal(result.Err)
 	}
 
-	if got, want := listPolicies(saved), listPolicies(p); len(want) == 0 || !slices.Equal(got, want) {
-		t.Errorf("the saved plan has created the policies %q, want %q", got, want)
+	if len(p.ListRolloutPolicies()) == 0 {
+		t.Fatal("the plan has no rollout policies")
+	}
+	for _, policy := range p.ListRolloutPolicies() {
+		w.get(policy.Key())
 	}
 }

@@ -128,7 +128,7 @@ func FuzzPlanAfterApply(f *testing.F) {
 				}
 			}
 			b, first := w.acceptable(docs, next)
-			if _, err := apply.Apply(t.Context(), w.user, first, apply.CommitOptions{Bundle: b, Accept: acceptAll(first)}); err != nil {
+			if _, err := applyWithoutWait(t.Context(), w.user, first, apply.CommitOptions{Bundle: b, Accept: acceptAll(first)}); err != nil {
 				t.Fatalf("apply: %v", err)
 			}
 			docs, changed = next, changed+first.Count(apply.Update)+first.Count(apply.Replace)

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"bytes"
+	"crypto/pbkdf2"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
@@ -11,40 +12,87 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/apply/internal/plan"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
 )
 
-// Format identifies the version of the plan file format that [Plan.Encode] writes.
-const Format = "writ.dev/plan/v1"
+// The versions of the plan file format. [Plan.Encode] writes Format.
+const (
+	Format   = "writ.dev/plan/v2"
+	formatV1 = "writ.dev/plan/v1"
+)
 
-// file is a plan as it is kept. The checksum is over the bytes of Plan as they were
-// written: it finds what was cut off or edited. That a plan does what it says is found out
-// when it is applied.
-type file struct {
+// envelope is a plan as it is kept. The checksum is over the bytes of Plan as they were written: it
+// finds what was cut off or edited. That a plan does what it says is found out when it is applied.
+type envelope struct {
 	Format   string          `json:"format"`
 	Checksum string          `json:"checksum"`
 	Plan     json.RawMessage `json:"plan"`
+}
+
+// planFile is what a file has beside the plan.
+type planFile struct {
+	// Secrets is a salted hash of the bundle's Secrets. It verifies that [CommitOptions.Bundle] has
+	// the same values.
+	Secrets string `json:"secrets,omitempty"`
+	// Input is what the plan was computed from. Version 1 lacks it.
+	Input *savedInput `json:"input,omitempty"`
+
+	// isBare says that there was no file, and so no hash of the Secrets.
+	isBare bool
 }
 
 // Encode returns p as a plan file for [Decode], and the plan's SHA-256 checksum, which
 // lets a reviewer verify that the plan being applied is the one they approved. The file
 // contains no Secret values; see [CommitOptions.Bundle].
 func (p *Plan) Encode() (text []byte, checksum string, err error) {
-	withSecrets := *p
-	if p.bundle != nil {
-		withSecrets.Secrets = sealed(p.bundle, rand.Text())
-	}
-	body, err := json.Marshal(&withSecrets)
+	body, err := p.encodeBody()
 	if err != nil {
 		return nil, "", fmt.Errorf("write plan: %w", err)
+	}
+
+	format := Format
+	if p.file != nil && p.file.Input == nil {
+		format = formatV1
 	}
 	checksum = sum(body)
-	text, err = json.Marshal(file{Format: Format, Checksum: checksum, Plan: body})
-	if err != nil {
-		return nil, "", fmt.Errorf("write plan: %w", err)
+	return fmt.Appendf(nil, `{"format":%q,"checksum":%q,"plan":%s}`+"\n", format, checksum, body), checksum, nil
+}
+
+func (p *Plan) encodeBody() ([]byte, error) {
+	file := p.file
+	if file == nil {
+		input, err := p.saveInput()
+		if err != nil {
+			return nil, err
+		}
+		file = &planFile{Secrets: hashSecrets(p.bundle, rand.Text()), Input: input}
 	}
-	return append(text, '\n'), checksum, nil
+
+	body, err := json.Marshal(struct {
+		plan.Plan
+		planFile
+	}{p.Plan, *file})
+	return canonicalize(body), err
+}
+
+// UnmarshalJSON implements [json.Unmarshaler]. Such a plan is applied like a decoded one, from the
+// documents that it records.
+func (p *Plan) UnmarshalJSON(text []byte) error {
+	*p = Plan{file: &planFile{isBare: true}}
+	return json.Unmarshal(text, &p.Plan)
+}
+
+// canonicalize returns JSON with sorted keys and without white space, or nil if it is invalid.
+func canonicalize(text []byte) []byte {
+	v, err := object.Unmarshal(text)
+	if err != nil {
+		return nil
+	}
+	sorted, _ := object.Marshal(v) // what was decoded can be encoded
+	return sorted
 }
 
 func sum(b []byte) string {
@@ -60,11 +108,11 @@ func Decode(text []byte) (p *Plan, checksum string, err error) {
 		return nil, "", diag.List{{Code: "PLAN", Message: message, Hint: hint}}
 	}
 	const make = "make one with 'writ plan DIR --out FILE'"
-	var f file
+	var f envelope
 	var syntax *json.SyntaxError
 	err = json.Unmarshal(text, &f)
 	if f.Checksum != sum(f.Plan) {
-		f.Plan = f.restored()
+		f.Plan = f.restore()
 	}
 	switch {
 	case IsBlank(text):
@@ -75,53 +123,18 @@ func Decode(text []byte) (p *Plan, checksum string, err error) {
 		return bad(fmt.Sprintf("not a plan: %v", err), make)
 	case f.Format == "":
 		return bad("not a plan: it has no format", make)
-	case f.Format != Format:
-		return bad(fmt.Sprintf("the plan has format %q, and this version of Writ reads %q", f.Format, Format), "plan again with this version")
+	case f.Format != Format && f.Format != formatV1:
+		return bad(fmt.Sprintf("the plan has format %q, and this version of Writ reads %q and %q", f.Format, formatV1, Format), "plan again with this version")
 	case f.Checksum != sum(f.Plan):
 		return bad("the plan was changed after it was made: its checksum is "+sum(f.Plan)+", not "+f.Checksum, "plan again; a plan cannot be edited")
 	}
-	if p, err = readPlan(f.Plan); err != nil {
+	if p, err = readPlan(f.Plan, f.Format); err != nil {
 		return bad("not a plan of this version: "+strings.TrimPrefix(err.Error(), "json: "), "plan again with this version")
 	}
 	if p.Release == "" || p.Digest == "" || p.Namespace == "" {
 		return bad("not a plan: it names no release", make)
 	}
 	return p, f.Checksum, nil
-}
-
-func readPlan(body []byte) (*Plan, error) {
-	d := json.NewDecoder(bytes.NewReader(body))
-	d.UseNumber()
-	d.DisallowUnknownFields()
-	p := &Plan{fromFile: true}
-	if err := d.Decode(p); err != nil {
-		return p, err
-	}
-
-	p.markAdoptions()
-	return p, nil
-}
-
-// restored is Plan as Encode wrote it, where another program has only changed white
-// space and the order of keys.
-func (f file) restored() json.RawMessage {
-	v, err := object.Unmarshal(f.Plan)
-	if err != nil {
-		return f.Plan
-	}
-	sorted, err := object.Marshal(v)
-	if err != nil {
-		return f.Plan
-	}
-	p, err := readPlan(sorted)
-	if err != nil {
-		return f.Plan
-	}
-	body, err := json.Marshal(p)
-	if err != nil {
-		return f.Plan
-	}
-	return body
 }
 
 // IsBlank reports whether text is empty, "{}" or "null", ignoring surrounding white
@@ -153,10 +166,71 @@ func IsPlan(text []byte) bool {
 	return has["release"] && has["digest"] && has["objects"]
 }
 
-// markAdoptions completes a plan of a version that told of adoptions only in words.
-func (p *Plan) markAdoptions() {
-	for i, o := range p.Objects {
-		p.Objects[i].Adopted = o.Adopted || o.Why == whyAdopted || o.From != ""
-		p.Objects[i].AdoptsFields = o.AdoptsFields || o.Action == Unchanged && o.Why != "" && !p.Objects[i].Adopted
+// guesses is how many digests a guess at the Secrets of a plan costs.
+const guesses = 1 << 19
+
+// hashSecrets returns a digest of all Secrets of a bundle together, with its salt; empty when
+// there are none. Whoever reads a plan can try values against it, so that it takes
+// long to compute.
+func hashSecrets(b *render.Bundle, salt string) string {
+	text := b.Secrets()
+	if len(text) == 0 {
+		return ""
 	}
+	key, err := pbkdf2.Key(sha256.New, string(text), []byte(salt), guesses, sha256.Size)
+	if err != nil {
+		panic("apply: " + err.Error()) // only for parameters that FIPS 140 forbids
+	}
+	return salt + ":" + hex.EncodeToString(key)
+}
+
+// restore returns the plan as it was written, where another program has only formatted the file.
+func (f envelope) restore() json.RawMessage {
+	if f.Format != formatV1 {
+		return canonicalize(f.Plan)
+	}
+
+	var compact, escaped bytes.Buffer
+	_ = json.Compact(&compact, f.Plan) // the checksum reports invalid JSON
+	json.HTMLEscape(&escaped, compact.Bytes())
+	return escaped.Bytes()
+}
+
+func readPlan(body []byte, format string) (*Plan, error) {
+	var content struct {
+		plan.Plan
+		planFile
+		// Stages are those of version 1, whose hooks and canaries have the form of a step's.
+		Stages []plan.Step `json:"stages"`
+	}
+
+	d := json.NewDecoder(bytes.NewReader(body))
+	d.UseNumber()
+	if format != formatV1 {
+		d.DisallowUnknownFields()
+	}
+	if err := d.Decode(&content); err != nil {
+		return nil, err
+	}
+
+	for _, s := range content.Stages {
+		if len(s.Hooks) > 0 {
+			content.Steps = append(content.Steps, plan.Step{Kind: plan.StepHooks, Phase: s.Phase, Hooks: s.Hooks})
+		}
+		if len(s.Canaries) > 0 {
+			content.Steps = append(content.Steps, plan.Step{Kind: plan.StepCanary, Phase: s.Phase, Title: "canary", Canaries: s.Canaries})
+		}
+	}
+
+	for _, o := range content.Objects {
+		if (o.Base == nil || o.Base.Object.IsZero()) != (o.Action == Create) {
+			return nil, fmt.Errorf("the action %q of %s does not fit its base", o.Action, o.Key)
+		}
+	}
+	for _, r := range content.Others {
+		if r.Object.IsZero() {
+			return nil, errors.New("objects are adopted from something that is not a release")
+		}
+	}
+	return &Plan{Plan: content.Plan, file: &content.planFile}, nil
 }

@@ -3,123 +3,48 @@ package apply
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
+	"time"
 
-	"github.com/writ-dev/writ/apply/internal/record"
-	"github.com/writ-dev/writ/apply/internal/request"
+	"github.com/writ-dev/writ/apply/internal/change"
+	"github.com/writ-dev/writ/apply/internal/history"
+	"github.com/writ-dev/writ/apply/internal/hook"
+	"github.com/writ-dev/writ/apply/internal/manifest"
+	"github.com/writ-dev/writ/apply/internal/state"
+	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/sleep"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 )
 
 // Revision is one entry in a release's history, as returned by [History].
-type Revision struct {
-	// ReleaseRevision is the stored record.
-	*api.ReleaseRevision
-	client api.Client
-}
-
-// Author returns the user that the Writ server recorded as the revision's writer. It is
-// empty for members of system:masters, for revisions written by earlier versions of
-// Writ, and on Kubernetes.
-func (r Revision) Author() string {
-	var author api.SourceUser
-	_ = json.Unmarshal([]byte(r.Annotations[api.AnnotationAuthor]), &author) // it may be absent
-	return author.Username
-}
-
-// PublicInputs returns the revision's inputs, with those that may be secret redacted.
-func (r Revision) PublicInputs() map[string]string { return recordedInputs(r.Spec.Application) }
-
-// recordedInputs redacts all inputs of a record that may have stored a secret one.
-func recordedInputs(a api.Application) map[string]string {
-	if len(a.Inputs) == 0 || record.HasPublicInputs(a) {
-		return a.Inputs
-	}
-
-	redacted := map[string]string{}
-	for name := range a.Inputs {
-		redacted[name] = render.Redacted
-	}
-	return redacted
-}
+type Revision = history.Revision
 
 // History returns the stored revisions of a release, newest first. The result is empty
 // if the release does not exist.
 func History(ctx context.Context, c api.Client, namespace, release string) ([]Revision, error) {
-	stored, err := record.ListRevisions(ctx, c, namespace, release)
-	var revisions []Revision
-	for _, r := range stored {
-		revisions = append(revisions, Revision{r.ReleaseRevision, c})
-	}
-	return revisions, err
+	return history.List(ctx, c, namespace, release)
 }
 
-// Find returns the revision with the given number from history, which must be ordered
-// as by [History]. Number 0 selects the revision before the newest. If there is no such
-// revision, the error is a [diag.List].
-func Find(history []Revision, number int64) (Revision, error) {
-	if number == 0 {
-		if len(history) < 2 {
-			return Revision{}, diag.List{{Code: "REVISION", Message: "there is no previous revision", Hint: formatRevisions(history)}}
-		}
-		return history[1], nil
-	}
-	for _, r := range history {
-		if r.Spec.Revision == number {
-			return r, nil
-		}
-	}
-	return Revision{}, diag.List{{Code: "REVISION", Message: fmt.Sprintf("revision %d is not in the history", number), Hint: formatRevisions(history)}}
-}
-
-func formatRevisions(history []Revision) string {
-	if len(history) == 0 {
-		return "apply the release first"
-	}
-
-	var numbers []string
-	for _, r := range history {
-		numbers = append(numbers, fmt.Sprint(r.Spec.Revision))
-	}
-	return "available revisions: " + strings.Join(numbers, ", ")
-}
-
-// LoadBundle returns the revision's documents. They have no source positions, and
-// Secrets have no values. The documents of a large release are stored separately, so
-// LoadBundle may read from the cluster.
-func (r Revision) LoadBundle(ctx context.Context) (*render.Bundle, error) {
-	docs, err := record.LoadDocuments(ctx, r.client, r.Namespace, r.Spec.Release, r.Spec.Documents)
-	if errors.Is(err, record.ErrNoDocuments) {
-		return nil, diag.List{{
-			Code: "REVISION", Message: fmt.Sprintf("cannot read revision %d of release %s/%s: %v", r.Spec.Revision, r.Namespace, r.Spec.Release, err),
-			Hint: "apply the sources of that revision, which the release's history names",
-		}}
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", r.Name, err)
-	}
-	b := render.FromObjects(docs)
-	b.Digest, b.Inputs = r.Spec.Digest, r.PublicInputs()
-	return b, nil
+// Find returns the revision with the given number from the result of [History]. Number 0 selects
+// the revision before the newest. If there is no such revision, the error is a [diag.List].
+func Find(revisions []Revision, number int64) (Revision, error) {
+	return history.Find(revisions, number)
 }
 
 // Forget deletes a release's record and history, in one transaction on a Writ cluster.
 // It does not delete the release's objects. A missing release is not an error.
 func Forget(ctx context.Context, c api.Client, namespace, name string) error {
-	if err := record.DeleteWitness(ctx, c, namespace, name); err != nil {
-		return err
-	}
-	for range attempts {
-		if err := record.Delete(ctx, c, namespace, name); !request.IsWriteConflict(err) {
-			return err
-		}
-	}
-	return fmt.Errorf("forget release %s/%s: %w", namespace, name, errMoved)
+	return history.Forget(ctx, c, namespace, name)
+}
+
+// ListUnpruned returns the objects that a release still has although its current revision
+// does not, other than those kept for rollbacks.
+func ListUnpruned(ctx context.Context, c api.Client, namespace, release string) ([]object.Key, error) {
+	return history.ListUnpruned(ctx, c, namespace, release)
 }
 
 // ComputeRollback returns the plan that restores revision number of o.Release. Number 0
@@ -136,7 +61,7 @@ func ComputeRollback(ctx context.Context, c api.Client, number int64, o Options)
 	var r Revision
 	var warnings []string
 	if number == 0 {
-		r, warnings, err = chooseRollback(ctx, c, revisions, o)
+		r, warnings, err = history.ChooseRollback(ctx, c, revisions, o.buildRef())
 	} else {
 		r, err = Find(revisions, number)
 	}
@@ -148,7 +73,7 @@ func ComputeRollback(ctx context.Context, c api.Client, number int64, o Options)
 	if err != nil {
 		return nil, err
 	}
-	o.Source, o.Rollback, o.Restores = r.Spec.Source, r.Spec.Revision, r
+	o.Source, o.from.Rollback, o.from.Restores = r.Spec.Source, r.Spec.Revision, r
 	plan, err := Compute(ctx, c, b, o)
 	if err == nil {
 		plan.Warnings = append(plan.Warnings, warnings...)
@@ -156,30 +81,94 @@ func ComputeRollback(ctx context.Context, c api.Client, number int64, o Options)
 	return plan, err
 }
 
-// ListUnpruned returns the objects that a release still has although its current revision
-// does not, other than those kept for rollbacks. The revision's summary counts a deferred
-// deletion before it has happened.
-func ListUnpruned(ctx context.Context, c api.Client, namespace, release string) (keys []object.Key, _ error) {
-	stored, err := request.Get(ctx, c, api.ReleaseKind.Key(namespace, release))
-	if err != nil || stored.IsZero() {
+const deletionPollInterval = time.Second
+
+// ComputeRollbackAfterDeletions is [ComputeRollback], but waits up to timeout while objects
+// that the rollback creates again are still being deleted. onWait, if set, is called once with
+// the reason.
+func ComputeRollbackAfterDeletions(ctx context.Context, c api.Client, number int64, o Options, timeout time.Duration, onWait func(diag.Diagnostic)) (*Plan, error) {
+	deadline := time.Now().Add(timeout)
+	for {
+		plan, err := ComputeRollback(ctx, c, number, o)
+		if !isBlockedByDeletions(err) || !time.Now().Before(deadline) {
+			return plan, err
+		}
+
+		if onWait != nil {
+			onWait(diag.From(err)[0])
+			onWait = nil
+		}
+		if !sleep.For(ctx, deletionPollInterval) {
+			return nil, ctx.Err()
+		}
+	}
+}
+
+func isBlockedByDeletions(err error) bool {
+	for _, d := range diag.From(err) {
+		isInstance := d.Code == api.CodeClosure && d.Hint == api.HintBeingDeleted
+		if !isInstance && d.Code != change.CodeBeingDeleted {
+			return false
+		}
+	}
+	return err != nil
+}
+
+// ComputeRemainder plans what is left of an apply that has committed its revision: the wait,
+// the post-apply hooks and the deferred deletions. It uses the recorded documents, verifies
+// them as a rollback does, and adds no revision. It fails if they do not suffice, or if the
+// current revision of o.Release does not have the digest.
+func ComputeRemainder(ctx context.Context, c api.Client, digest string, o Options) (*Plan, error) {
+	o.Namespace = cmp.Or(o.Namespace, "default")
+	current, err := state.ReadCurrentSpec(ctx, c, o.Namespace, o.Release)
+	if err != nil {
 		return nil, err
 	}
-	holder, err := record.NewHolder(stored)
+	if current.Digest != digest || current.Rollback > 0 {
+		return nil, errors.New("the release was applied again, rolled back or deleted")
+	}
+
+	o.from.Completes = true
+	o.Mover = nil
+	plan, err := ComputeRollback(ctx, c, current.Revision, o)
 	if err != nil {
 		return nil, err
 	}
 
-	if err := holder.LoadPrevious(ctx, c); err != nil {
-		return nil, err
-	}
-	if holder.Damage != nil || holder.IsIncomplete() {
-		return nil, nil // its inventory cannot be compared with its documents
-	}
-
-	for _, entry := range holder.Spec.Inventory {
-		if k := record.ItemKey(entry); holder.Previous[k].IsZero() && entry.RetainedFor == 0 {
-			keys = append(keys, k)
+	for doc := range manifest.All(plan.bundle) {
+		spec, _ := hook.Parse(doc) // the plan has validated it
+		mayBeDue := len(spec.After) > 0 && current.PendingHooks != ""
+		if mayBeDue && secret.Is(doc.Key()) {
+			return nil, fmt.Errorf("the values of hook %s are not recorded", doc.Key())
 		}
 	}
-	return keys, nil
+	if plan.Record != nil && !plan.Record.Amends {
+		return nil, errors.New("applying the recorded documents would add a revision")
+	}
+	return plan, nil
+}
+
+// ComputeRepair returns the plan that makes the live objects match the current revision
+// of o.Release again. Apply it with [CommitOptions.NoWait]. It adds no revision and runs no hook, Job,
+// wave or canary. It leaves alone what an unfinished apply has written, and that apply
+// can still resume. The plan is empty if the release has no revision.
+//
+// b is the bundle of that revision. If it is nil or has another digest, the recorded
+// documents are used as in a rollback, so Secret values are not restored.
+func ComputeRepair(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*Plan, error) {
+	o.Namespace = cmp.Or(o.Namespace, "default")
+	current, err := state.ReadRelease(ctx, c, o.buildRef())
+	if err != nil {
+		return nil, err
+	}
+	if current.Spec.Revision == 0 {
+		return &Plan{Release: o.Release, Namespace: o.Namespace, Target: o.Target}, nil
+	}
+
+	o.from.Repairs = current.Spec.Revision
+	o.Mover = nil
+	if b == nil || b.Digest != current.Spec.Digest {
+		return ComputeRollback(ctx, c, current.Spec.Revision, o)
+	}
+	return Compute(ctx, c, b, o)
 }

@@ -26,15 +26,11 @@ func (w *world) rollback(number int64) (*apply.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	b, err := r.LoadBundle(w.t.Context())
+	p, err := apply.ComputeRollback(w.t.Context(), w.user, r.Spec.Revision, apply.Options{Release: "app", By: "alice"})
 	if err != nil {
 		return nil, err
 	}
-	p, err := apply.Compute(w.t.Context(), w.user, b, apply.Options{Release: "app", By: "alice", Rollback: r.Spec.Revision})
-	if err != nil {
-		return nil, err
-	}
-	_, err = apply.Apply(w.t.Context(), w.user, p, apply.CommitOptions{Bundle: b})
+	_, err = applyWithoutWait(w.t.Context(), w.user, p, apply.CommitOptions{})
 	return p, err
 }
 
@@ -86,7 +82,7 @@ func TestRetention(t *testing.T) {
 	w := newWorld(t)
 	for i := range 6 {
 		b := bundle(t, configMap("a", "k", fmt.Sprint(i)))
-		if _, err := apply.Apply(t.Context(), w.user, w.plan(b), apply.CommitOptions{Bundle: b, KeepRevisions: 3}); err != nil {
+		if _, err := applyWithoutWait(t.Context(), w.user, w.plan(b), apply.CommitOptions{Bundle: b, KeepRevisions: 3}); err != nil {
 			t.Fatal(err)
 		}
 		h := w.history()

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -48,7 +47,7 @@ func TestRepeatedWarningsInPlanFile(t *testing.T) {
 
 	body = bytes.Replace(body, []byte(`,"held":`), []byte(`,"repeatedWarnings":["a \u003c b"],"held":`), 1)
 	want := fmt.Sprintf("sha256:%x", sha256.Sum256(body))
-	text := fmt.Appendf(nil, `{"format":%q,"checksum":%q,"plan":%s}`, apply.Format, want, body)
+	text := fmt.Appendf(nil, `{"format":%q,"checksum":%q,"plan":%s}`, "writ.dev/plan/v1", want, body)
 
 	var indented bytes.Buffer
 	if err := json.Indent(&indented, text, "", "  "); err != nil {
@@ -74,7 +73,7 @@ func TestBadPlanFiles(t *testing.T) {
 		{"null", "null", "empty"},
 		{"cut off", string(good[:len(good)/2]), "is truncated after"},
 		{"edited value", strings.Replace(string(good), `"data":{"k":"1"}`, `"data":{"k":"2"}`, 1), "was changed after it was made"},
-		{"another version", strings.Replace(string(good), "plan/v1", "plan/v9", 1), `has format "writ.dev/plan/v9"`},
+		{"another version", strings.Replace(string(good), "plan/v2", "plan/v9", 1), `has format "writ.dev/plan/v9"`},
 		{"something else", `{"kind":"ConfigMap"}`, "not a plan"},
 		{"no JSON", "hello", "not a plan"},
 	} {
@@ -148,11 +147,7 @@ func forge(t testing.TB, text []byte, edit func(plan map[string]any)) *apply.Pla
 	if err != nil {
 		t.Fatal(err)
 	}
-	var p apply.Plan
-	if err := json.Unmarshal(b, &p); err != nil {
-		t.Fatal(err)
-	}
-	p2, _, err := apply.Decode(encode(t, &p))
+	p2, _, err := apply.Decode(fmt.Appendf(nil, `{"format":%q,"checksum":"sha256:%x","plan":%s}`, apply.Format, sha256.Sum256(b), b))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -167,18 +162,16 @@ func TestForgedPlans(t *testing.T) {
 		name, want string
 		edit       func(plan map[string]any)
 	}{
-		{"another value", ".data.k", func(plan map[string]any) {
+		{"another value", "other changes", func(plan map[string]any) {
 			object0(plan)["object"].(map[string]any)["data"] = map[string]any{"k": "evil"}
 		}},
-		{"a change that is not told", ".data.more", func(plan map[string]any) {
-			object0(plan)["object"].(map[string]any)["data"] = map[string]any{"k": "2", "more": "x"}
+		{"a change that is not told", ".data.k", func(plan map[string]any) { delete(object0(plan), "changes") }},
+		{"a hook", "other steps", func(plan map[string]any) {
+			plan["steps"] = append(plan["steps"].([]any), map[string]any{"kind": "hooks", "phase": "post-apply", "hooks": []any{map[string]any{}}})
 		}},
-		{"another inventory", "names an object that the plan does not have", func(plan map[string]any) {
-			rec := plan["record"].(map[string]any)["object"].(map[string]any)["spec"].(map[string]any)
-			rec["inventory"] = append(rec["inventory"].([]any), map[string]any{"kind": "ConfigMap", "namespace": "default", "name": "victim"})
-		}},
-		{"access", "access changes differ", func(plan map[string]any) { delete(plan, "opened") }},
-		{"an object more", "leaves objects of the plan out", func(plan map[string]any) {
+
+		{"access", "other access changes", func(plan map[string]any) { delete(plan, "opened") }},
+		{"an object more", "other changes", func(plan map[string]any) {
 			var more map[string]any
 			if err := json.Unmarshal([]byte(`{"key":{"kind":"ConfigMap","namespace":"default","name":"x"},"action":"create","object":`+strings.Replace(configMap("x", "k", "1"), `"name"`, `"namespace":"default","name"`, 1)+`}`), &more); err != nil {
 				t.Fatal(err)
@@ -188,18 +181,18 @@ func TestForgedPlans(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t)
-			w.create(configMap("victim", "k", "1"))
+
 			w.apply(bundle(t, configMap("a", "k", "1"), deployment("web", "web:1", "")))
 			text := encode(t, w.plan(bundle(t, configMap("a", "k", "2"), deployment("web", "web:1", ""), dependency("d", "web", "store", "6379"))))
 			honest, _, err := apply.Decode(text)
 			if err != nil {
 				t.Fatal(err)
 			}
-			_, err = apply.Apply(t.Context(), w.user, forge(t, text, c.edit), apply.CommitOptions{})
+			_, err = applyWithoutWait(t.Context(), w.user, forge(t, text, c.edit), apply.CommitOptions{})
 			if err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("error is %v, want %q", err, c.want)
 			}
-			if _, err := apply.Apply(t.Context(), w.user, honest, apply.CommitOptions{}); err != nil {
+			if _, err := applyWithoutWait(t.Context(), w.user, honest, apply.CommitOptions{}); err != nil {
 				t.Errorf("the plan as it was made: %v", err)
 			}
 		})
@@ -212,7 +205,7 @@ func TestForeignPlan(t *testing.T) {
 		w.create(`{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"kube-system"}}`)
 	}
 	p := w.plan(bundle(t, configMap("a", "k", "1")))
-	_, err := apply.Apply(t.Context(), other.user, p, apply.CommitOptions{})
+	_, err := applyWithoutWait(t.Context(), other.user, p, apply.CommitOptions{})
 	if err == nil || !strings.Contains(err.Error(), "was made for another cluster") {
 		t.Errorf("error is %v", err)
 	}
@@ -233,21 +226,17 @@ func TestNewInhabitants(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t)
 			w.apply(bundle(t, namespace, definition, configMap("a", "k", "1")))
-			p, _, err := apply.Decode(encode(t, w.plan(bundle(t, configMap("a", "k", "1")))))
-			if err != nil {
-				t.Fatal(err)
-			}
+			p := w.plan(bundle(t, configMap("a", "k", "1")))
 			stranger := w.as(w.user, c.stranger).Key()
-			_, err = apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Accept: acceptAll(p)})
-			var stale *apply.StaleError
-			if !errors.As(err, &stale) || !strings.Contains(err.Error(), c.want) {
+			_, err := applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{Accept: acceptAll(p)})
+			if findStatus(err) != apply.Stale || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("error is %v, want %q", err, c.want)
 			}
 			w.get(stranger)
 			if err := w.user.Delete(t.Context(), stranger, ""); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Accept: acceptAll(p)}); err != nil {
+			if _, err := applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{Accept: acceptAll(p)}); err != nil {
 				t.Errorf("without it: %v", err)
 			}
 		})
@@ -261,14 +250,9 @@ func TestThreeWay(t *testing.T) {
 	w.apply(bundle(t, configMap("a", "k", "1")))
 	p := w.plan(bundle(t, configMap("a", "k", "2")))
 	w.change(w.with("bob", "kubectl-edit"), api.ConfigMap.Key("default", "a"), func(tree map[string]any) { tree["data"] = map[string]any{"k": "hacked"} })
-	_, err := apply.Apply(t.Context(), w.user, p, apply.CommitOptions{})
-	var stale *apply.StaleError
-	if !errors.As(err, &stale) || len(stale.Moved) != 1 || len(stale.Moved[0].Deltas) != 1 {
+	_, err := applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{})
+	if findStatus(err) != apply.Stale || len(diag.From(err)) != 1 || len(diag.From(err)[0].Notes) != 1 {
 		t.Fatalf("error is %v", err)
-	}
-	d := stale.Moved[0].Deltas[0]
-	if d.Path != ".data.k" || d.Base != "1" || d.Live != "hacked" || d.Wanted != "2" || !strings.HasPrefix(d.By, "kubectl-edit at 2") {
-		t.Errorf("delta is %+v", d)
 	}
 	if note := diag.From(err)[0].Notes[0].Text; !strings.Contains(note, ".data.k: was 1, is now hacked, set by kubectl-edit") || !strings.HasSuffix(note, "; the plan wants 2") {
 		t.Errorf("note is %q", note)
@@ -298,14 +282,14 @@ func TestWhoSinceThePlan(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: b}); err != nil {
+			if _, err := applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{Bundle: b}); err != nil {
 				t.Fatal(err)
 			}
 			b = bundle(t, made, configMap("c", "k", "2"))
 			p = w.plan(b)
 			clock = start.Add(time.Hour)
 			w.change(w.with("bob", "kubectl-patch"), object.Key{Kind: "Secret", Namespace: "default", Name: "s"}, func(tree map[string]any) { tree["data"] = c.data })
-			_, err = apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: b})
+			_, err = applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{Bundle: b})
 			if err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("error is %v, want %q", err, c.want)
 			}
@@ -331,16 +315,15 @@ func TestRace(t *testing.T) {
 		errs := make([]error, racers)
 		var group sync.WaitGroup
 		for i, p := range plans {
-			group.Go(func() { _, errs[i] = apply.Apply(t.Context(), w.user, p, apply.CommitOptions{}) })
+			group.Go(func() { _, errs[i] = applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{}) })
 		}
 		group.Wait()
 		won := 0
 		for _, err := range errs {
-			var stale *apply.StaleError
 			switch {
 			case err == nil:
 				won++
-			case !errors.As(err, &stale) || !strings.Contains(err.Error(), "was applied again by racer (revision 2"):
+			case findStatus(err) != apply.Stale || !strings.Contains(err.Error(), "was applied again by racer (revision 2"):
 				t.Errorf("a loser is told %v", err)
 			}
 		}
@@ -382,7 +365,7 @@ func TestLostAnswer(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t)
 			p := w.plan(bundle(t, configMap("a", "k", "1")))
-			res, err := apply.Apply(t.Context(), &losing{w.user, c.before, c.after}, p, apply.CommitOptions{})
+			res, err := applyWithoutWait(t.Context(), &losing{w.user, c.before, c.after}, p, apply.CommitOptions{})
 			if err != nil || res.Release != 1 || len(res.Objects) != 1 || res.Revision == 0 {
 				t.Fatalf("result %+v, %v", res, err)
 			}
@@ -392,7 +375,7 @@ func TestLostAnswer(t *testing.T) {
 		})
 	}
 	w := newWorld(t)
-	_, err := apply.Apply(t.Context(), &losing{w.user, 1000, 0}, w.plan(bundle(t, configMap("a", "k", "1"))), apply.CommitOptions{Patience: 300 * time.Millisecond})
+	_, err := applyWithoutWait(t.Context(), &losing{w.user, 1000, 0}, w.plan(bundle(t, configMap("a", "k", "1"))), apply.CommitOptions{Patience: 300 * time.Millisecond})
 	if err == nil || !strings.Contains(err.Error(), "it is unknown whether the plan was applied") {
 		t.Errorf("error is %v", err)
 	}
@@ -429,13 +412,13 @@ func TestGuard(t *testing.T) {
 	w.apply(bundle(t, docs...))
 	for _, rest := range []*render.Bundle{bundle(t, docs[:2]...), render.FromObjects(nil)} {
 		p := w.plan(rest)
-		_, err := apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: rest})
+		_, err := applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{Bundle: rest})
 		if err == nil || !strings.Contains(err.Error(), "of the 24 objects of the release") || !strings.Contains(diag.From(err)[0].Hint, "--accept delete:2") {
 			t.Errorf("error is %v", err)
 		}
 	}
 	rest := bundle(t, docs[:2]...)
-	if _, err := apply.Apply(t.Context(), w.user, w.plan(rest), apply.CommitOptions{Bundle: rest, Accept: []string{"delete:22-objects"}}); err != nil {
+	if _, err := applyWithoutWait(t.Context(), w.user, w.plan(rest), apply.CommitOptions{Bundle: rest, Accept: []string{"delete:22-objects"}}); err != nil {
 		t.Error(err)
 	}
 }
@@ -456,7 +439,7 @@ func TestOrphan(t *testing.T) {
 	if got := actions(w.plan(b)); got["ConfigMap/b"] != apply.Delete || got["ConfigMap/kept"] != apply.Orphan {
 		t.Errorf("actions without the option: %v", got)
 	}
-	if _, err := apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: b}); err != nil {
+	if _, err := applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{Bundle: b}); err != nil {
 		t.Fatal(err)
 	}
 	w.get(api.ConfigMap.Key("default", "b"))
@@ -509,7 +492,7 @@ func TestConflictsAndDrift(t *testing.T) {
 			t.Errorf("printed plan lacks %q:\n%s", line, &out)
 		}
 	}
-	_, err := apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: b})
+	_, err := applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{Bundle: b})
 	if list := diag.From(err); len(list) != 1 || list[0].Code != "CONFLICT" || !strings.Contains(list[0].Hint, "--force-field .spec.replicas") {
 		t.Errorf("error is %v", err)
 	}
@@ -517,7 +500,7 @@ func TestConflictsAndDrift(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: b}); err != nil {
+	if _, err := applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{Bundle: b}); err != nil {
 		t.Fatal(err)
 	}
 	spec := w.get(k).Tree()["spec"].(map[string]any)

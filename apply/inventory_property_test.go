@@ -67,7 +67,7 @@ func TestInventoryFollowsStages(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
 				c := &interrupter{w.user, commits, cancel}
-				err := apply.NewRun(c, p, apply.RunOptions{Bundle: b, Accept: acceptAll(p)}).Execute(ctx)
+				err := execute(ctx, c, p, apply.CommitOptions{Bundle: b, Accept: acceptAll(p)})
 				if err != nil && c.left >= 0 {
 					t.Fatalf("apply: %v", err)
 				}

@@ -1,13 +1,12 @@
 package apply_test
 
 import (
-	"context"
-	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/cluster/api"
 )
 
@@ -16,12 +15,12 @@ func TestLiveAccessIncludesHooks(t *testing.T) {
 	hook := strings.Replace(job("migrate", ""), `"migrate"`, `"migrate","annotations":{"helm.sh/hook":"pre-upgrade"}`, 1)
 	db := deployment("db", "db:1", "")
 	w.apply(bundle(t, db))
-	_, err := apply.Apply(t.Context(), w.user, w.plan(bundle(t, db, hook)), apply.CommitOptions{Hooks: &apply.HookOptions{Timeout: time.Nanosecond}})
-	if !errors.Is(err, context.DeadlineExceeded) {
+	_, err := applyWithoutWait(t.Context(), w.user, w.plan(bundle(t, db, hook)), apply.CommitOptions{Timeout: time.Nanosecond})
+	if findStatus(err) != apply.Pending {
 		t.Fatalf("got %v, want to wait for the hook", err)
 	}
 
-	live, err := apply.ReadLiveAccess(t.Context(), w.user, "default")
+	live, err := diagnose.ReadLiveAccess(t.Context(), w.user, "default")
 	if err != nil {
 		t.Fatal(err)
 	}

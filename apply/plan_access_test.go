@@ -90,30 +90,22 @@ func TestObserveModeOpensAccess(t *testing.T) {
 	}
 }
 
-// TestSavedAccess checks the proof of plan files, of this version and of those
-// that listed declarations.
 func TestSavedAccess(t *testing.T) {
-	old := func(target string) []any {
-		return []any{map[string]any{"namespace": "default", "consumer": "Deployment/web", "target": target}}
-	}
-	moved, added := []string{"selector: {tier: data}", "selector: {id: vault}"}, []string{"service: {name: store, ports: [sql]}", "external: {host: a.example, ports: [443]}"}
+	moved := []string{"selector: {tier: data}", "selector: {id: vault}"}
 	for name, c := range map[string]struct {
 		edit    []string
 		change  func(plan map[string]any)
 		applies bool
 	}{
-		"unedited":           {moved, func(map[string]any) {}, true},
-		"another backend":    {moved, func(p map[string]any) { p["opened"].([]any)[0].(map[string]any)["backend"] = "Deployment/db" }, false},
-		"backend left out":   {moved, func(p map[string]any) { delete(p, "opened") }, false},
-		"older, selector":    {moved, func(p map[string]any) { delete(p, "opened"); delete(p, "closed") }, false},
-		"older, no closing":  {added, func(p map[string]any) { p["opened"], p["closed"] = old("a.example:443"), nil }, false},
-		"older, declaration": {added, func(p map[string]any) { p["opened"], p["closed"] = old("a.example:443"), old("default/store:sql") }, true},
-		"older, other host":  {added, func(p map[string]any) { p["opened"], p["closed"] = old("b.example:443"), old("default/store:sql") }, false},
+		"unedited":         {moved, func(map[string]any) {}, true},
+		"another backend":  {moved, func(p map[string]any) { p["opened"].([]any)[0].(map[string]any)["backend"] = "Deployment/db" }, false},
+		"backend left out": {moved, func(p map[string]any) { delete(p, "opened") }, false},
+		"all left out":     {moved, func(p map[string]any) { delete(p, "opened"); delete(p, "closed") }, false},
 	} {
 		w := newWorld(t)
 		w.apply(editAccess(t))
-		_, err := apply.Apply(t.Context(), w.user, forge(t, encode(t, w.plan(editAccess(t, c.edit...))), c.change), apply.CommitOptions{})
-		if c.applies != (err == nil) || err != nil && !strings.Contains(err.Error(), "access changes differ") {
+		_, err := applyWithoutWait(t.Context(), w.user, forge(t, encode(t, w.plan(editAccess(t, c.edit...))), c.change), apply.CommitOptions{})
+		if c.applies != (err == nil) || err != nil && !strings.Contains(err.Error(), "other access changes") {
 			t.Errorf("%s: error is %v", name, err)
 		}
 	}
@@ -142,7 +134,7 @@ func TestTenantSeesNoForeignBackend(t *testing.T) {
 		"consumer: {kind: Deployment, name: web}, target: {service: {name: store, ports: [sql]}}", "visibility: [public], backend: {workload: {kind: Deployment, name: db}}")
 	p, err := apply.Compute(t.Context(), w.user, bank, apply.Options{Release: "bank", Namespace: "bank"})
 	if err == nil {
-		_, err = apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: bank})
+		_, err = applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{Bundle: bank})
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -284,7 +276,7 @@ func TestProviderSeesForeignConsumers(t *testing.T) {
 	}
 	p, err := apply.Compute(t.Context(), tenant, offered("port: 5432,", "port: 90,"), apply.Options{Release: "app"})
 	if err == nil {
-		_, err = apply.Apply(t.Context(), tenant, forge(t, encode(t, p), func(map[string]any) {}), apply.CommitOptions{})
+		_, err = applyWithoutWait(t.Context(), tenant, forge(t, encode(t, p), func(map[string]any) {}), apply.CommitOptions{})
 	}
 	if err != nil {
 		t.Errorf("apply the saved plan: %v", err)

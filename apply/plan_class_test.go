@@ -59,7 +59,7 @@ func TestStorageClassWithBuiltInName(t *testing.T) {
 	}
 	p, err := apply.Compute(t.Context(), w.user, b, apply.Options{Release: "app", Adopt: true})
 	if err == nil {
-		_, err = apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Bundle: b})
+		_, err = applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{Bundle: b})
 	}
 	if err != nil || !w.plan(b).Empty() {
 		t.Errorf("adopting the class does not converge: %v", err)

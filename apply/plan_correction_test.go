@@ -1,8 +1,6 @@
 package apply_test
 
 import (
-	"context"
-	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -43,7 +41,7 @@ func TestRevertAdditions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r, err := apply.Apply(ctx, w.user, p, apply.CommitOptions{}); err != nil || r.Release != 1 {
+	if r, err := applyWithoutWait(ctx, w.user, p, apply.CommitOptions{}); err != nil || r.Release != 1 {
 		t.Fatalf("got %+v, %v; want revision 1", r, err)
 	}
 	live := string(w.get(web).JSON())
@@ -71,17 +69,20 @@ func TestFailedHookIsRetriedOnRequest(t *testing.T) {
 	b := bundle(t, configMap("app", "a", "1"),
 		`{"apiVersion":"v1","kind":"Pod","metadata":{"name":"check","annotations":{"helm.sh/hook":"post-install"}},"spec":{"restartPolicy":"Never","containers":[{"name":"c","image":"c:1"}]}}`)
 	run := func(noRetry bool, phase string) error {
-		_, err := apply.Apply(ctx, w.user, w.plan(b), apply.CommitOptions{Hooks: &apply.HookOptions{Timeout: time.Minute, NoRetry: noRetry, Progress: func(apply.Progress) {
+		o := apply.CommitOptions{Timeout: time.Minute, Progress: func(apply.Progress) {
 			if o, err := w.user.Get(ctx, key); err == nil && strings.Contains(string(o.JSON()), `"Pending"`) {
 				if _, err := w.system.UpdateStatus(ctx, w.rewrite(key, "Pending", phase)); err != nil {
 					t.Fatal(err)
 				}
 			}
-		}}})
-		return err
+		}}
+		if noRetry {
+			o.Deadline = time.Now()
+		}
+		return execute(ctx, w.user, w.plan(b), o)
 	}
 	for _, phase := range []string{"Failed", "Succeeded"} {
-		if err := run(true, phase); !errors.As(err, new(*apply.HookError)) || errors.Is(err, context.DeadlineExceeded) {
+		if err := run(true, phase); findResult(err).Hook.Name == "" || findStatus(err) == apply.Pending {
 			t.Fatalf("got %v, want the first failure", err)
 		}
 	}

@@ -5,9 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/writ-dev/writ/cluster/api"
-
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/cluster/api"
 )
 
 // buildInstanceClass returns the class "store", whose instances have a claim.
@@ -53,7 +52,7 @@ func TestInstanceDataOutlastsRollout(t *testing.T) {
 
 			instance := api.ServiceInstanceKind.Key("default", "db")
 			i := slices.IndexFunc(p.Objects, func(o apply.ObjectPlan) bool { return o.Key == instance && o.Action == apply.Delete })
-			if i < 0 || p.Objects[i].Deferred != c.isDeferred {
+			if i < 0 || slices.Contains(p.ListDeferred(), p.Objects[i].Key) != c.isDeferred {
 				t.Errorf("want the deletion of %s, deferred: %t; got %+v", instance, c.isDeferred, p.Objects)
 			}
 		})

@@ -1,8 +1,6 @@
 package apply_test
 
 import (
-	"context"
-	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -22,9 +20,9 @@ func TestFinishedPreDeleteHookRunsAgain(t *testing.T) {
 		t.Helper()
 		p, err := apply.Compute(t.Context(), w.user, render.FromObjects(nil), apply.Options{Release: "app", Forget: true})
 		if err == nil {
-			_, err = apply.Apply(t.Context(), w.user, p, apply.CommitOptions{Hooks: &apply.HookOptions{Timeout: time.Nanosecond}})
+			_, err = applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{Timeout: time.Nanosecond})
 		}
-		if _, isHook := errors.AsType[*apply.HookError](err); !isHook || !errors.Is(err, context.DeadlineExceeded) {
+		if findResult(err).Hook.Name == "" || findStatus(err) != apply.Pending {
 			t.Fatalf("got %v, want to wait for the hook", err)
 		}
 	}

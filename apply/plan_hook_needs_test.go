@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/internal/plan"
 )
 
 func TestHookGetsChangedConfiguration(t *testing.T) {
@@ -20,7 +23,7 @@ func TestHookGetsChangedConfiguration(t *testing.T) {
 	w.apply(bundle(t, listDocuments("1")...))
 	p := w.plan(bundle(t, listDocuments("2")...))
 
-	if got := fmt.Sprint(p.Stages[0].Objects); got != "[ConfigMap default/own]" {
+	if got := fmt.Sprint(listWritten(p.FindStep(plan.StepWrite, apply.PhasePrepare))); got != "[ConfigMap default/own]" {
 		t.Errorf("%s precedes the hook, want only its own ConfigMap", got)
 	}
 	if !strings.Contains(fmt.Sprint(p.Warnings), "runs with the old values of ConfigMap default/shared") {

@@ -1,15 +1,14 @@
 package apply_test
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/internal/plan"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -30,20 +29,19 @@ func (w *world) check(err error) {
 }
 
 // runBriefly runs a plan with timeouts that end at once.
-func (w *world) runBriefly(p *apply.Plan) (*apply.Run, error) {
-	o := apply.RunOptions{Timeout: time.Millisecond, NoWait: true,
+func (w *world) runBriefly(p *apply.Plan) (*apply.Result, error) {
+	o := apply.CommitOptions{Timeout: time.Millisecond, NoWait: true,
 		Accept: acceptAll(p),
-		Hooks:  &apply.HookOptions{Timeout: time.Millisecond}}
+	}
 
-	run := apply.NewRun(w.user, p, o)
-	return run, run.Execute(w.t.Context())
+	return applyWithoutWait(w.t.Context(), w.user, p, o)
 }
 
 // startMigration leaves an apply at a hook, whose pod outlives its Job.
 func (w *world) startMigration() object.Object {
 	w.t.Helper()
 	_, err := w.runBriefly(w.plan(bundle(w.t, configMap("a", "v", "2"), buildHookJob("migrate", "pre-upgrade"))))
-	if !errors.Is(err, context.DeadlineExceeded) {
+	if findStatus(err) != apply.Pending {
 		w.t.Fatalf("got %v, want a running hook", err)
 	}
 
@@ -106,7 +104,7 @@ func (w *world) wantHookAfterPod(plan func() *apply.Plan) {
 	}
 
 	w.replaceStatus(migrationPod, `{"phase":"Failed"}`)
-	if _, err := w.runBriefly(plan()); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := w.runBriefly(plan()); findStatus(err) != apply.Pending {
 		w.t.Errorf("got %v, want a running hook", err)
 	}
 	w.get(next)
@@ -135,8 +133,8 @@ func TestAbandonedHookOutlivesRecord(t *testing.T) {
 			next := bundle(t, buildHookJob("next", "pre-install,pre-upgrade"))
 			other, err := apply.Compute(t.Context(), w.user, next, apply.Options{Release: "other"})
 			w.check(err)
-			if len(other.StoppedHooks) > 0 {
-				t.Errorf("another release waits for %v", other.StoppedHooks)
+			if len(other.FindStep(plan.StepStop, plan.PhasePrepare).Stopped) > 0 {
+				t.Errorf("another release waits for %v", other.FindStep(plan.StepStop, plan.PhasePrepare).Stopped)
 			}
 			w.wantHookAfterPod(func() *apply.Plan { return w.plan(next) })
 		})
@@ -164,8 +162,8 @@ func TestAbandonedHookThatHasCompleted(t *testing.T) {
 	w.replaceStatus(migrationPod, `{"phase":"Succeeded"}`)
 
 	p := w.plan(bundle(t, configMap("a", "v", "3")))
-	if len(p.Rollouts)+len(p.StoppedHooks) > 0 {
-		t.Errorf("the plan stops %v and %v", p.Rollouts, p.StoppedHooks)
+	if len(p.Rollouts)+len(p.FindStep(plan.StepStop, plan.PhasePrepare).Stopped) > 0 {
+		t.Errorf("the plan stops %v and %v", p.Rollouts, p.FindStep(plan.StepStop, plan.PhasePrepare).Stopped)
 	}
 	if strings.Contains(fmt.Sprint(p.Warnings), "resumes") {
 		t.Errorf("other documents are said to resume the apply: %q", p.Warnings)
@@ -180,7 +178,7 @@ func TestApplyStopsDeleteHook(t *testing.T) {
 			hook := buildHookJob("migrate", event)
 			installed := bundle(t, configMap("a", "v", "1"), hook)
 			w.apply(installed)
-			if _, err := w.runBriefly(w.planUndo("delete")); !errors.Is(err, context.DeadlineExceeded) {
+			if _, err := w.runBriefly(w.planUndo("delete")); findStatus(err) != apply.Pending {
 				t.Fatalf("got %v, want a running hook", err)
 			}
 			w.createMigrationPod()
@@ -256,11 +254,10 @@ func TestRollbackDoesNotCallStoppedHookRunning(t *testing.T) {
 	w.apply(bundle(t, configMap("a", "v", "1")))
 
 	plan := w.plan(bundle(t, configMap("a", "v", "2"), buildHookJob("migrate", "post-upgrade")))
-	options := apply.RunOptions{Timeout: time.Minute, Rollback: &apply.RollbackOptions{},
-		Hooks: &apply.HookOptions{Timeout: time.Millisecond}}
+	options := apply.CommitOptions{Timeout: time.Millisecond, Rollback: &apply.RollbackOptions{Timeout: time.Minute}}
 
-	err := apply.NewRun(w.user, plan, options).Execute(t.Context())
-	if !errors.As(err, new(*apply.RollbackError)) || !errors.As(err, new(*apply.HookError)) {
+	err := execute(t.Context(), w.user, plan, options)
+	if findResult(err).Rollback == nil || findResult(err).Hook.Name == "" {
 		t.Fatalf("got %v, want the rollback of a hook's timeout", err)
 	}
 

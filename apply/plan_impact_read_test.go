@@ -9,10 +9,9 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-
-	"github.com/google/go-cmp/cmp"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
@@ -89,7 +88,7 @@ func (w *world) applyRelease(name string, docs ...string) {
 	w.t.Helper()
 	p, err := w.planRelease(w.user, name, docs)
 	if err == nil {
-		_, err = apply.Apply(w.t.Context(), w.user, p, apply.CommitOptions{})
+		_, err = applyWithoutWait(w.t.Context(), w.user, p, apply.CommitOptions{})
 	}
 	if err != nil {
 		w.t.Fatalf("apply %s: %v", name, err)

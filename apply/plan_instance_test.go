@@ -26,7 +26,7 @@ func formatUse(name, instance string) string {
 
 func (w *world) expectDataRefused(t *testing.T, p *apply.Plan, b *render.Bundle, want string) {
 	t.Helper()
-	err := apply.NewRun(w.user, p, apply.RunOptions{Bundle: b, NoWait: true}).Execute(t.Context())
+	err := execute(t.Context(), w.user, p, apply.CommitOptions{Bundle: b, NoWait: true})
 	if !strings.Contains(fmt.Sprint(err), want) {
 		t.Errorf("got %v, want the refusal %q", err, want)
 	}

@@ -48,7 +48,7 @@ func TestAdoptionFromUnreadableRelease(t *testing.T) {
 	for _, value := range []string{"1", "2"} {
 		p, err := apply.Compute(t.Context(), billing, bundle(t, formatSettings(value)), apply.Options{Release: "new", Namespace: "billing", Adopt: value == "1"})
 		if err == nil {
-			_, err = apply.Apply(t.Context(), billing, p, apply.CommitOptions{})
+			_, err = applyWithoutWait(t.Context(), billing, p, apply.CommitOptions{})
 		}
 		if err != nil {
 			t.Fatal(err)

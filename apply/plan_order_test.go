@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/internal/order"
+	"github.com/writ-dev/writ/apply/internal/plan"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
@@ -54,8 +56,8 @@ func TestRemovedAccess(t *testing.T) {
 					t.Fatal(err)
 				}
 
-				isKept := slices.ContainsFunc(p.Objects, func(o apply.ObjectPlan) bool { return o.KeepsAccess || o.Deferred })
-				if isKept != test.isKept || hasInterruption(p, apply.InterruptionRevoked) == test.isKept {
+				isKept := len(p.ListDeferred()) > 0
+				if isKept != test.isKept || hasInterruption(p, order.ReasonRevoked) == test.isKept {
 					t.Errorf("the access is kept: %t, and the interruptions are %v", isKept, p.Interruptions)
 				}
 			})
@@ -72,7 +74,7 @@ func TestLostTargetOfJobIsAnnounced(t *testing.T) {
 	w.apply(buildVersion("old"))
 	w.status(api.Job.Key("default", "work"), `{"startTime":"2026-01-01T00:00:00Z","active":1}`)
 
-	if p := w.plan(buildVersion("new")); !hasInterruption(p, apply.InterruptionRevoked) {
+	if p := w.plan(buildVersion("new")); !hasInterruption(p, order.ReasonRevoked) {
 		t.Errorf("got the interruptions %v", p.Interruptions)
 	}
 }
@@ -85,9 +87,8 @@ func TestImageChangeIsOneCommit(t *testing.T) {
 	w := newServingWorld(t, buildVersion("app:1")...)
 
 	p := w.plan(bundle(t, buildVersion("app:2")...))
-	isWidened := func(o apply.ObjectPlan) bool { return o.KeepsAccess || o.Deferred || len(o.KeptPorts) > 0 }
-	if len(p.Stages) > 0 || slices.ContainsFunc(p.Objects, isWidened) {
-		t.Errorf("got the stages %v and the objects %v", p.Stages, p.Objects)
+	if p.IsStaged() || p.Has(plan.StepPrune) {
+		t.Errorf("got the stages %v and the objects %v", p.Steps, p.Objects)
 	}
 }
 
@@ -113,9 +114,9 @@ func TestTargetPortChange(t *testing.T) {
 			web := deployment("web", "web:2", test.after)
 
 			p := w.plan(bundle(t, moved, web))
-			isWarned := hasInterruption(p, apply.InterruptionTargetPort)
+			isWarned := hasInterruption(p, order.ReasonTargetPort)
 			if p.HasWaves() != test.isDelayed || isWarned != (test.isDelayed && test.failsRequests) {
-				t.Errorf("got the stages %v and the interruptions %v", p.Stages, p.Interruptions)
+				t.Errorf("got the stages %v and the interruptions %v", p.Steps, p.Interruptions)
 			}
 
 			tested := strings.Replace(web, `"name":"web"`, `"name":"web","annotations":{"writ.dev/canary":"{}"}`, 1)
@@ -134,7 +135,7 @@ func TestSwitchToNoReplicasIsAnnounced(t *testing.T) {
 	w := newServingWorld(t, service("web"), web, green)
 
 	p := w.plan(bundle(t, strings.Replace(service("web"), `"app":"web"`, `"app":"green"`, 1), web, green))
-	if !hasInterruption(p, apply.InterruptionRemoved) {
+	if !hasInterruption(p, order.ReasonRemoved) {
 		t.Errorf("got the interruptions %v", p.Interruptions)
 	}
 }
@@ -145,8 +146,8 @@ func TestRenameWithNewPortWaits(t *testing.T) {
 	front := strings.Replace(deployment("web", "web:2", ""), `"name":"web"`, `"name":"front"`, 1)
 
 	p := w.plan(bundle(t, strings.Replace(service("web"), "8080", "9090", 1), front))
-	if len(p.Stages) == 0 || slices.Contains(p.Stages[0].Members, api.Service.Key("default", "web")) {
-		t.Errorf("the Service does not follow the new pods: %v", p.Stages)
+	if !p.HasWaves() || slices.Contains(listWritten(p.FindStep(plan.StepWrite, apply.PhaseWave)), api.Service.Key("default", "web")) {
+		t.Errorf("the Service does not follow the new pods: %v", p.Steps)
 	}
 }
 
@@ -157,8 +158,8 @@ func TestLeftWorkloadChangesWithSwitch(t *testing.T) {
 	moved := strings.Replace(service("web"), `"app":"web"`, `"app":"green"`, 1)
 
 	p := w.plan(bundle(t, moved, deployment("web", "web:2", ""), deployment("green", "web:2", "")))
-	if want := []object.Key{api.Deployment.Key("default", "green")}; len(p.Stages) == 0 || !slices.Equal(p.Stages[0].Members, want) {
-		t.Errorf("got the stages %v, want only %v in the first", p.Stages, want)
+	if want := []object.Key{api.Deployment.Key("default", "green")}; !slices.Equal(listWritten(p.FindStep(plan.StepWrite, apply.PhaseWave)), want) {
+		t.Errorf("got the stages %v, want only %v in the first", p.Steps, want)
 	}
 }
 
@@ -176,7 +177,7 @@ func TestApplyLeavesNoAccessCopy(t *testing.T) {
 	w := newServingWorld(t, buildVersion("web")...)
 
 	next := bundle(t, buildVersion("front")...)
-	if p := w.apply(next); !slices.ContainsFunc(p.Objects, func(o apply.ObjectPlan) bool { return o.KeepsAccess }) {
+	if p := w.apply(next); !p.Has(plan.StepWiden) {
 		t.Fatal("the plan needs no copy")
 	}
 

@@ -43,7 +43,7 @@ func expectRestarts(t *testing.T, p *apply.Plan, want ...string) {
 	var got []string
 	for _, r := range p.Rollouts {
 		got = append(got, r.Key.Name)
-		if !strings.HasPrefix(r.Path, api.InTemplate) {
+		if !slices.ContainsFunc(p.Objects, func(o apply.ObjectPlan) bool { return o.Key == r.Key && o.ChangesField(".spec.template") }) {
 			t.Errorf("%s has no change of its pod template", r.Key)
 		}
 	}
@@ -63,7 +63,7 @@ func (w *world) expectSettled(b *render.Bundle) {
 func (w *world) commitPlan(p *apply.Plan, b *render.Bundle) {
 	w.t.Helper()
 
-	if _, err := apply.Apply(w.t.Context(), w.user, p, apply.CommitOptions{Bundle: b}); err != nil {
+	if _, err := applyWithoutWait(w.t.Context(), w.user, p, apply.CommitOptions{Bundle: b}); err != nil {
 		w.t.Fatal(err)
 	}
 }

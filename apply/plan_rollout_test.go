@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/internal/plan"
 	"github.com/writ-dev/writ/cluster/api"
 )
 
@@ -34,14 +34,19 @@ func TestRollouts(t *testing.T) {
 	if strings.Join(got, "\n") != want {
 		t.Errorf("rollouts are\n%s\nwant\n%s", strings.Join(got, "\n"), want)
 	}
-	if len(p.Capacity) != 2 || p.Capacity[0] != (apply.Capacity{Resource: "cpu", Before: "2", After: "2500m"}) {
+	if len(p.Capacity) != 2 || p.Capacity[0] != (plan.Capacity{Resource: "cpu", Before: "2", After: "2500m"}) {
 		t.Errorf("capacity is %+v", p.Capacity)
 	}
 	if len(p.Warnings) != 1 || p.Warnings[0] != "ConfigMap default/settings provides environment variables to Deployment.apps default/api: running pods keep the old values until they restart; "+
 		"run 'kubectl rollout restart' after the apply, or rename the ConfigMap with each change" {
 		t.Errorf("warnings are %q", p.Warnings)
 	}
+	if text := printPlan(t, p); strings.Contains(text, "pods:") {
+		t.Errorf("the short form repeats what its objects say:\n%s", text)
+	}
+
 	var out bytes.Buffer
+	p.ShowsDetails = true
 	if err := p.Print(&out, true); err != nil {
 		t.Fatal(err)
 	}
@@ -129,9 +134,9 @@ func TestSuspendedJobs(t *testing.T) {
 func TestNewDaemonSetStartsPods(t *testing.T) {
 	doc := strings.NewReplacer("Deployment", "DaemonSet", `"replicas":2,`, "").Replace(deployment("agent", "agent:1", ""))
 
-	var out bytes.Buffer
-	err := newWorld(t).plan(bundle(t, doc)).Print(&out, false)
-	if err != nil || !strings.Contains(out.String(), "default/agent: starts one pod on each eligible node") {
-		t.Errorf("got %v and:\n%s", err, &out)
+	p := newWorld(t).plan(bundle(t, doc))
+	p.ShowsDetails = true
+	if text := printPlan(t, p); !strings.Contains(text, "default/agent: starts one pod on each eligible node") {
+		t.Errorf("got:\n%s", text)
 	}
 }

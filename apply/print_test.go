@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/internal/journal"
+	"github.com/writ-dev/writ/apply/internal/plan"
 	"github.com/writ-dev/writ/lang/diag"
 )
 
@@ -48,13 +50,13 @@ func TestLongValuesInConflictsDriftAndStaleErrors(t *testing.T) {
 	long := strings.Repeat("x", 2000)
 	p := apply.Plan{
 		Conflicts: []apply.Conflict{{Live: long + "live", Wanted: long + "wanted"}},
-		Drift:     []apply.Drift{{Class: apply.Edited, Applied: long + "applied", Live: long + "edited"}},
+		Drift:     []apply.Drift{{Class: plan.Edited, Applied: long + "applied", Live: long + "edited"}},
 	}
 	var out strings.Builder
 	if err := p.Print(&out, false); err != nil {
 		t.Fatal(err)
 	}
 	requireInOrder(t, out.String(), "xlive", "xwanted", "xapplied", "xedited")
-	stale := apply.StaleError{Moved: []apply.Moved{{Deltas: []apply.Delta{{Base: long + "base", Live: long + "live", Wanted: long + "wanted"}}}}}
+	stale := journal.StaleError{Moved: []journal.Moved{{Deltas: []journal.Delta{{Base: long + "base", Live: long + "live", Wanted: long + "wanted"}}}}}
 	requireInOrder(t, diag.From(&stale)[0].Notes[0].Text, "xbase", "xlive", "xwanted")
 }

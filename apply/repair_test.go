@@ -1,8 +1,6 @@
 package apply_test
 
 import (
-	"context"
-	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -24,8 +22,8 @@ func TestRepairKeepsUnfinishedApply(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
 			w.apply(buildVersion("1"))
-			err := apply.NewRun(w.user, w.plan(buildVersion("2")), apply.RunOptions{Poll: true}).Execute(t.Context())
-			if !errors.Is(err, context.DeadlineExceeded) {
+			err := execute(t.Context(), w.user, w.plan(buildVersion("2")), apply.CommitOptions{Deadline: time.Now()})
+			if findStatus(err) != apply.Pending {
 				t.Fatalf("got %v, want an unready wave", err)
 			}
 			if err := w.user.Delete(t.Context(), late, ""); err != nil {
@@ -36,7 +34,7 @@ func TestRepairKeepsUnfinishedApply(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			result, err := apply.Apply(t.Context(), w.user, repair, apply.CommitOptions{})
+			result, err := applyWithoutWait(t.Context(), w.user, repair, apply.CommitOptions{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -45,7 +43,7 @@ func TestRepairKeepsUnfinishedApply(t *testing.T) {
 				t.Errorf("the repair wrote %v as revision %d, want only version 1 of %s", result.Objects, result.Release, late)
 			}
 			if rest := w.plan(buildVersion("2")); rest.Counts().String() != "1 changed" || !rest.HasWaves() {
-				t.Errorf("the resumed plan has %s in %v", rest.Counts(), rest.Stages)
+				t.Errorf("the resumed plan has %s in %v", rest.Counts(), rest.Steps)
 			}
 		})
 	}
@@ -61,8 +59,8 @@ func TestRepairRecreatesExtendedObject(t *testing.T) {
 	w.apply(bundle(t, web, configMap("settings", "old", "a")))
 
 	next := w.plan(bundle(t, web, hook, configMap("settings", "new", "b")))
-	_, err := apply.Apply(t.Context(), w.user, next, apply.CommitOptions{Hooks: &apply.HookOptions{Timeout: time.Millisecond}})
-	if !errors.Is(err, context.DeadlineExceeded) {
+	_, err := applyWithoutWait(t.Context(), w.user, next, apply.CommitOptions{Timeout: time.Millisecond})
+	if findStatus(err) != apply.Pending {
 		t.Fatalf("got %v, want a running hook", err)
 	}
 	if err := w.user.Delete(t.Context(), api.ConfigMap.Key("default", "settings"), ""); err != nil {

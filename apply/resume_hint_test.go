@@ -18,7 +18,7 @@ func TestResumeHintNamesTarget(t *testing.T) {
 }
 
 func TestSavedPlanResumesWithNewPlan(t *testing.T) {
-	if got := (&Plan{fromFile: true}).formatResumeHint(); !strings.Contains(got, "plan again") {
+	if got := (&Plan{file: new(planFile)}).formatResumeHint(); !strings.Contains(got, "plan again") {
 		t.Errorf("got %q", got)
 	}
 }

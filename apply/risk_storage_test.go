@@ -127,13 +127,14 @@ func (w *world) applyStoringApps(apps []storingApp, isMove bool, description str
 
 	p := w.plan(b)
 	saved := savePlan(w.t.(*testing.T), p, func(p *apply.Plan) { p.LeftData = nil })
-	_, err := apply.Apply(w.t.Context(), w.user, saved, apply.CommitOptions{})
+	_, err := applyWithoutWait(w.t.Context(), w.user, saved, apply.CommitOptions{})
 	if isMove != (err != nil) || isMove != (len(p.Risks) > 0) {
 		w.t.Fatalf("%s: is a move: %t, but got the risks %+v and the error %v", description, isMove, p.Risks, err)
 	}
 
 	if isMove {
-		_, err = apply.Apply(w.t.Context(), w.user, saved, apply.CommitOptions{Accept: acceptAll(p)})
+		saved = savePlan(w.t.(*testing.T), p, func(*apply.Plan) {})
+		_, err = applyWithoutWait(w.t.Context(), w.user, saved, apply.CommitOptions{Accept: acceptAll(p)})
 		w.check(err)
 	}
 }

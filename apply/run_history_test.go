@@ -20,13 +20,13 @@ import (
 func (w *world) runToOutcome(outcome api.Outcome) {
 	w.t.Helper()
 	docs := []string{configMap("a", "k", fmt.Sprint(len(w.history())))}
-	options := apply.RunOptions{NoWait: outcome == api.OutcomeUnknown}
+	options := apply.CommitOptions{NoWait: outcome == api.OutcomeUnknown}
 	if outcome == api.OutcomeFailed {
 		docs = append(docs, deployment("web", "web:1", ""))
 		options.Timeout = time.Nanosecond
 	}
 
-	err := apply.NewRun(w.user, w.plan(bundle(w.t, docs...)), options).Execute(w.t.Context())
+	err := execute(w.t.Context(), w.user, w.plan(bundle(w.t, docs...)), options)
 	if got := w.history()[0].ReadOutcome(); got != outcome {
 		w.t.Fatalf("the outcome is %s after the error %v, want %s", got, err, outcome)
 	}
@@ -35,29 +35,29 @@ func (w *world) runToOutcome(outcome api.Outcome) {
 func TestOutcomeNeedsEvidence(t *testing.T) {
 	w := newWorld(t)
 	b := bundle(t, job("work", ""))
-	expect := func(ctx context.Context, b *render.Bundle, o apply.RunOptions, want api.Outcome) {
+	expect := func(ctx context.Context, b *render.Bundle, o apply.CommitOptions, want api.Outcome) {
 		t.Helper()
-		err := apply.NewRun(w.user, w.plan(b), o).Execute(ctx)
+		err := execute(ctx, w.user, w.plan(b), o)
 		if h := w.history(); len(h) != 1 || h[0].ReadOutcome() != want {
 			t.Fatalf("the newest of %d revisions is %s after the error %v, want one that is %s", len(h), h[0].ReadOutcome(), err, want)
 		}
 	}
 
 	ctx, interrupt := context.WithCancel(t.Context())
-	expect(ctx, b, apply.RunOptions{Progress: func(apply.Progress) { interrupt() }}, api.OutcomeUnknown)
-	expect(t.Context(), b, apply.RunOptions{NoWait: true}, api.OutcomeUnknown)
-	expect(t.Context(), b, apply.RunOptions{Poll: true}, api.OutcomeUnknown)
-	expect(t.Context(), b, apply.RunOptions{Timeout: time.Nanosecond}, api.OutcomeFailed)
+	expect(ctx, b, apply.CommitOptions{Progress: func(apply.Progress) { interrupt() }}, api.OutcomeUnknown)
+	expect(t.Context(), b, apply.CommitOptions{NoWait: true}, api.OutcomeUnknown)
+	expect(t.Context(), b, apply.CommitOptions{Deadline: time.Now()}, api.OutcomeUnknown)
+	expect(t.Context(), b, apply.CommitOptions{Timeout: time.Nanosecond}, api.OutcomeFailed)
 
 	key := api.Job.Key("default", "work")
 	w.status(key, jobComplete)
-	expect(t.Context(), b, apply.RunOptions{Poll: true}, api.OutcomeSucceeded)
+	expect(t.Context(), b, apply.CommitOptions{Deadline: time.Now()}, api.OutcomeSucceeded)
 
 	t.Log("a later failure does not undo the success")
 	if err := w.user.Delete(t.Context(), key, ""); err != nil {
 		t.Fatal(err)
 	}
-	expect(t.Context(), b, apply.RunOptions{Timeout: time.Nanosecond}, api.OutcomeSucceeded)
+	expect(t.Context(), b, apply.CommitOptions{Timeout: time.Nanosecond}, api.OutcomeSucceeded)
 }
 
 // appendOnlyHistory is the client of a user who may not update revisions.
@@ -74,8 +74,8 @@ func (c appendOnlyHistory) Transact(ctx context.Context, t api.Transaction) (*ap
 
 func TestUnrecordedOutcomeWarns(t *testing.T) {
 	w := newWorld(t)
-	run := apply.NewRun(appendOnlyHistory{w.user}, w.plan(bundle(t, configMap("a", "k", "1"))), apply.RunOptions{})
-	if err := run.Execute(t.Context()); err != nil {
+	run, err := apply.Apply(t.Context(), appendOnlyHistory{w.user}, w.plan(bundle(t, configMap("a", "k", "1"))), apply.CommitOptions{})
+	if err != nil {
 		t.Fatal(err)
 	}
 	if len(run.Warnings) != 1 || !strings.Contains(run.Warnings[0], "does not record that revision 1 succeeded") {

@@ -1,8 +1,6 @@
 package apply_test
 
 import (
-	"context"
-	"errors"
 	"strings"
 	"sync"
 	"testing"
@@ -26,8 +24,8 @@ func (w *world) runAsBob(b *render.Bundle) {
 		w.t.Fatal(err)
 	}
 
-	err = apply.NewRun(w.user, p, apply.RunOptions{Poll: true}).ExecuteThrough(w.t.Context(), apply.PhaseApply)
-	if err != nil && !errors.Is(err, context.DeadlineExceeded) {
+	err = wrapResult(apply.NewRun(w.user, p, apply.CommitOptions{Deadline: time.Now()}).Commit(w.t.Context()))
+	if err != nil && findStatus(err) != apply.Pending {
 		w.t.Fatal(err)
 	}
 }
@@ -97,10 +95,12 @@ func TestSupersededRunFails(t *testing.T) {
 					interfere()
 				}
 			}
-			options := apply.RunOptions{Timeout: time.Hour, Poll: c.poll, Progress: progress, Rollback: &apply.RollbackOptions{},
-				Hooks: &apply.HookOptions{Timeout: time.Hour, Progress: progress}}
+			options := apply.CommitOptions{Timeout: time.Hour, Progress: progress, Rollback: &apply.RollbackOptions{}}
+			if c.poll {
+				options.Deadline = time.Now()
+			}
 
-			err := apply.NewRun(w.user, w.plan(b), options).Execute(t.Context())
+			err := execute(t.Context(), w.user, w.plan(b), options)
 			if list := diag.From(err); len(list) != 1 || list[0].Code != "SUPERSEDED" || !strings.Contains(list[0].Message, c.want) {
 				t.Errorf("got %v, want SUPERSEDED with %q", err, c.want)
 			}
@@ -118,7 +118,7 @@ func TestOutdatedEmptyPlanFails(t *testing.T) {
 	empty := w.plan(b)
 	w.runAsBob(bundle(t, configMap("a", "k", "1"), configMap("b", "k", "1")))
 
-	err := apply.NewRun(w.user, empty, apply.RunOptions{}).Execute(t.Context())
+	err := execute(t.Context(), w.user, empty, apply.CommitOptions{})
 	if err == nil || !strings.Contains(err.Error(), "was replaced by revision 2, an apply by bob") {
 		t.Errorf("got %v, want an error that names revision 2", err)
 	}
@@ -135,8 +135,8 @@ func TestCorrectionDoesNotSupersede(t *testing.T) {
 		w.status(api.Job.Key("default", "work"), jobComplete)
 	})
 
-	options := apply.RunOptions{Progress: func(apply.Progress) { correct() }}
-	if err := apply.NewRun(w.user, w.plan(b), options).Execute(t.Context()); err != nil {
+	options := apply.CommitOptions{Progress: func(apply.Progress) { correct() }}
+	if err := execute(t.Context(), w.user, w.plan(b), options); err != nil {
 		t.Error(err)
 	}
 }

@@ -3,7 +3,6 @@ package apply_test
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"strings"
 	"testing"
 
@@ -48,7 +47,7 @@ func TestPlanHidesReplacedPassword(t *testing.T) {
 	for _, labels := range []map[string]any{{"a": "b"}, nil} {
 		w.change(w.user, api.ConfigMap.Key("default", "a"), func(tree map[string]any) { tree["metadata"].(map[string]any)["labels"] = labels })
 	}
-	if _, err := apply.Apply(t.Context(), w.user, saved, apply.CommitOptions{Bundle: b}); err != nil {
+	if _, err := applyWithoutWait(t.Context(), w.user, saved, apply.CommitOptions{Bundle: b}); err != nil {
 		t.Errorf("apply the saved plan: %v", err)
 	}
 }
@@ -59,9 +58,8 @@ func TestStalePlanHidesPassword(t *testing.T) {
 	p := w.plan(bundle(t, passwordSecret("taint-old"), configMap("a", "k", "2")))
 
 	w.change(w.user, api.ConfigMap.Key("default", "a"), func(tree map[string]any) { tree["data"] = map[string]any{"k": "taint-old"} })
-	_, err := apply.Apply(t.Context(), w.user, p, apply.CommitOptions{})
-	stale, ok := errors.AsType[*apply.StaleError](err)
-	if !ok || stale.Moved[0].Deltas[0].Live != "(secret)" {
+	_, err := applyWithoutWait(t.Context(), w.user, p, apply.CommitOptions{})
+	if findStatus(err) != apply.Stale || !strings.Contains(formatError(err), "is now (secret)") {
 		t.Errorf("got %+v, want a stale plan with a hidden value", err)
 	}
 }

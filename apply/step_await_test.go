@@ -2,7 +2,6 @@ package apply_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -24,16 +23,16 @@ func TestPodWithoutProbeMustKeepRunning(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		probe, state string
-		want         error
+		want         apply.Status
 	}{
-		"settled":            {state: formatRunning(time.Minute)},
-		"node's clock ahead": {state: formatRunning(-time.Hour), want: context.DeadlineExceeded},
+		"settled":            {state: formatRunning(time.Minute), want: apply.Succeeded},
+		"node's clock ahead": {state: formatRunning(-time.Hour), want: apply.Pending},
 		"crashed later before": {
 			state: formatRunning(10*time.Second) + `,"lastState":{"terminated":{"exitCode":1,"startedAt":"2026-01-01T00:00:00Z","finishedAt":"2026-01-01T00:00:59Z"}}`,
-			want:  context.DeadlineExceeded,
+			want:  apply.Pending,
 		},
-		"exited":           {state: `{"terminated":{"exitCode":1}}`, want: context.DeadlineExceeded},
-		"new with a probe": {state: formatRunning(0), probe: `,"readinessProbe":{"tcpSocket":{"port":80}}`},
+		"exited":           {state: `{"terminated":{"exitCode":1}}`, want: apply.Pending},
+		"new with a probe": {state: formatRunning(0), probe: `,"readinessProbe":{"tcpSocket":{"port":80}}`, want: apply.Succeeded},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
@@ -43,7 +42,7 @@ func TestPodWithoutProbeMustKeepRunning(t *testing.T) {
 			w.status(api.Pod.Key("default", "a"), `{"phase":"Running","conditions":[{"type":"Ready","status":"True"}],
 				"containerStatuses":[{"name":"main","image":"a:1","imageID":"","ready":true,"restartCount":0,"state":`+c.state+`}]}`)
 
-			if err := apply.NewRun(w.user, w.plan(b), apply.RunOptions{Poll: true}).Execute(t.Context()); !errors.Is(err, c.want) {
+			if err := execute(t.Context(), w.user, w.plan(b), apply.CommitOptions{Deadline: time.Now()}); findStatus(err) != c.want {
 				t.Errorf("got %v, want %v", err, c.want)
 			}
 		})
@@ -71,23 +70,21 @@ func (c recreatingClient) Transact(ctx context.Context, t api.Transaction) (*api
 }
 
 func TestRecreatedObjectEndsWaitForDeletion(t *testing.T) {
-	for name, isDeferred := range map[string]bool{"immediate": false, "deferred": true} {
+	for name, options := range map[string]string{"immediate": "Prune=true", "deferred": "PruneLast=true"} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t)
-				w.apply(bundle(t, configMap("kept", "k", "1"), configMap("removed", "k", "1")))
+				removed := strings.Replace(configMap("removed", "k", "1"), `"name"`, `"annotations":{"argocd.argoproj.io/sync-options":"`+options+`"},"name"`, 1)
+				w.apply(bundle(t, configMap("kept", "k", "1"), removed))
 
 				plan := w.plan(bundle(t, configMap("kept", "k", "1")))
-				for i, o := range plan.Objects {
-					plan.Objects[i].Deferred = isDeferred && o.Action == apply.Delete
-				}
 
 				messages := map[string]string{}
-				options := apply.RunOptions{
+				options := apply.CommitOptions{
 					Timeout:  time.Minute,
 					Progress: func(p apply.Progress) { messages[p.Key.Name] = p.Status.Message },
 				}
-				err := apply.NewRun(recreatingClient{w.user, w}, plan, options).Execute(t.Context())
+				err := execute(t.Context(), recreatingClient{w.user, w}, plan, options)
 				if err != nil || !strings.Contains(messages["removed"], "recreated") {
 					t.Errorf("got %v, with the statuses %v", err, messages)
 				}
@@ -113,22 +110,21 @@ func TestSettlingNeedsReachableCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.create(`{"apiVersion":"v1","kind":"ServiceAccount","metadata":{"name":"default"}}`)
-		goal := w.apply(bundle(t, `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"a"},"spec":{"containers":[{"name":"main","image":"a:1"}]}}`)).Goal()
-		goal.Settle = 5 * time.Second
+		goal := w.apply(bundle(t, `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"a"},"spec":{"containers":[{"name":"main","image":"a:1"}]}}`))
 
 		c := severable{w.user, new(atomic.Bool)}
 		waitForRun := func(restarts int) error {
-			w.status(goal.Done[0], fmt.Sprintf(`{"phase":"Running","conditions":[{"type":"Ready","status":"True"}],
+			w.status(goal.ListAwaited()[0], fmt.Sprintf(`{"phase":"Running","conditions":[{"type":"Ready","status":"True"}],
 				"containerStatuses":[{"name":"main","image":"a:1","imageID":"","ready":true,"restartCount":%d,"state":{"running":{"startedAt":%q}}}]}`,
 				restarts, time.Now().UTC().Format(time.RFC3339)))
 
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			return apply.Wait(ctx, c, goal, func(apply.Progress) {})
+			return awaitSettled(ctx, c, goal, 5*time.Second, func(apply.Progress) {})
 		}
 
 		time.AfterFunc(time.Second, func() { c.isSevered.Store(true) })
-		if err := waitForRun(0); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "no route") {
+		if err := waitForRun(0); findStatus(err) != apply.Pending || !strings.Contains(formatError(err), "no route") {
 			t.Errorf("without the cluster, got %v", err)
 		}
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -15,6 +14,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
+	"github.com/writ-dev/writ/apply/internal/canary"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/internal/testenv"
@@ -40,7 +41,7 @@ var canaryKey = api.Deployment.Key("default", "web")
 
 // runInconclusiveCanary applies a second version through c. No controller runs here,
 // so its canary must end as inconclusive, with the first version restored.
-func runInconclusiveCanary(t *testing.T, w *world, c api.Client, o apply.RunOptions) *render.Bundle {
+func runInconclusiveCanary(t *testing.T, w *world, c api.Client, o apply.CommitOptions) *render.Bundle {
 	buildVersion := func(image string) *render.Bundle {
 		return bundle(t, strings.Replace(deployment("web", image, ""), `"name":"web"`, `"name":"web","annotations":{"writ.dev/canary":"{timeout: 5s}"}`, 1))
 	}
@@ -63,12 +64,12 @@ func runInconclusiveCanary(t *testing.T, w *world, c api.Client, o apply.RunOpti
 	}
 	w.create(string(set))
 
-	o.Bundle, o.Canary.Metrics = buildVersion("web:2"), noMetrics{}
-	err = apply.NewRun(c, w.plan(o.Bundle), o).Execute(t.Context())
-	if !errors.Is(err, apply.ErrFailed) || !strings.Contains(fmt.Sprint(err), "inconclusive") {
+	o.Bundle, o.Metrics = buildVersion("web:2"), noMetrics{}
+	err = execute(t.Context(), c, w.plan(o.Bundle), o)
+	if findStatus(err) != apply.Failed || !strings.Contains(fmt.Sprint(err), "inconclusive") {
 		t.Errorf("got %v, want an inconclusive canary", err)
 	}
-	if image, held := readDeployment().Spec.Template.Spec.Containers[0].Image, apply.DescribeCanary(w.get(canaryKey)); image != "web:1" || held != "" {
+	if image, held := readDeployment().Spec.Template.Spec.Containers[0].Image, canary.Describe(w.get(canaryKey)); image != "web:1" || held != "" {
 		t.Errorf("the Deployment has the image %s and the canary %q", image, held)
 	}
 	return o.Bundle
@@ -86,7 +87,7 @@ func TestCanaryRetriesRacedWrite(t *testing.T) {
 					w.change(w.system, canaryKey, func(tree map[string]any) { tree["spec"].(map[string]any)["revisionHistoryLimit"] = 4 })
 				}
 			}}
-			if runInconclusiveCanary(t, w, c, apply.RunOptions{}); c.count <= raced {
+			if runInconclusiveCanary(t, w, c, apply.CommitOptions{}); c.count <= raced {
 				t.Errorf("there were only %d transactions", c.count)
 			}
 		})
@@ -130,8 +131,8 @@ func TestCanaryOutlastsLostWrite(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t)
 			c, outages := &crashingClient{Client: w.user, commits: commits}, 0
-			runInconclusiveCanary(t, w, c, apply.RunOptions{Patience: time.Millisecond, Progress: func(p apply.Progress) {
-				if stored := apply.DescribeCanary(w.get(canaryKey)); strings.HasPrefix(p.Status.Message, "canary step") && !strings.Contains(stored, p.Status.Message) {
+			runInconclusiveCanary(t, w, c, apply.CommitOptions{Patience: time.Millisecond, Progress: func(p apply.Progress) {
+				if stored := canary.Describe(w.get(canaryKey)); strings.HasPrefix(p.Status.Message, "canary step") && !strings.Contains(stored, p.Status.Message) {
 					t.Errorf("reported %q while the stored state is %q", p.Status.Message, stored)
 				} else if strings.Contains(p.Status.Message, "the cluster cannot be read") {
 					c.isDown = false
@@ -146,7 +147,7 @@ func TestCanaryOutlastsLostWrite(t *testing.T) {
 }
 
 // noMetrics is a server without alerts. The canary has no pods and no queries.
-type noMetrics struct{ apply.MetricsClient }
+type noMetrics struct{ diagnose.MetricsClient }
 
 func (noMetrics) ListAlerts(context.Context, string) ([]api.Alert, error) { return nil, nil }
 
@@ -155,7 +156,7 @@ func TestFailedCanaryOutlastsItsDeployment(t *testing.T) {
 	testenv.RequireSuite(t, "slow")
 	t.Parallel()
 	w := newWorld(t)
-	failed := runInconclusiveCanary(t, w, w.user, apply.RunOptions{})
+	failed := runInconclusiveCanary(t, w, w.user, apply.CommitOptions{})
 	if err := w.user.Delete(t.Context(), canaryKey, ""); err != nil {
 		t.Fatal(err)
 	}

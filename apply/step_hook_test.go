@@ -2,7 +2,6 @@ package apply_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -33,11 +32,11 @@ func TestNoRetryKeepsHookThatFailsBetweenReads(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					w := newWorld(t)
 					documents := bundle(t, configMap("a", "v", "1"), buildHookJob(key.Name, event))
-					options := apply.RunOptions{Poll: true,
-						Hooks: &apply.HookOptions{Timeout: time.Second, NoRetry: true}}
+					options := apply.CommitOptions{Deadline: time.Now(),
+						Timeout: time.Second}
 
-					err := apply.NewRun(w.user, w.plan(documents), options).Execute(t.Context())
-					if !errors.Is(err, context.DeadlineExceeded) {
+					err := execute(t.Context(), w.user, w.plan(documents), options)
+					if findStatus(err) != apply.Pending {
 						t.Fatalf("got %v, want a running hook", err)
 					}
 					uid := w.get(key).Meta().UID
@@ -54,8 +53,8 @@ func TestNoRetryKeepsHookThatFailsBetweenReads(t *testing.T) {
 						}
 					}}
 
-					err = apply.NewRun(client, w.plan(documents), options).Execute(t.Context())
-					if !errors.As(err, new(*apply.HookError)) || errors.Is(err, context.DeadlineExceeded) {
+					err = execute(t.Context(), client, w.plan(documents), options)
+					if findResult(err).Hook.Name == "" || findStatus(err) == apply.Pending {
 						t.Errorf("got %v, want a failed hook", err)
 					}
 					if w.get(key).Meta().UID != uid {

@@ -1,10 +1,9 @@
 package apply_test
 
 import (
-	"context"
-	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/converge"
@@ -22,17 +21,17 @@ func TestExpiredJobNeedsEvidence(t *testing.T) {
 	doc := strings.Replace(job("work", `"ttlSecondsAfterFinished":0,`), `"image"`, `"securityContext":{},"args":[],"image"`, 1)
 
 	for name, c := range map[string]struct {
-		options apply.RunOptions
+		options apply.CommitOptions
 		// status is how the Job ends while it is waited for. Without one, it is deleted.
 		status string
-		err    error
+		want   apply.Status
 		why    string
 	}{
-		"passed":   {status: jobComplete},
-		"failed":   {status: jobFailed, err: apply.ErrFailed, why: "its last run failed"},
-		"vanished": {err: apply.ErrFailed, why: "before its result was read"},
-		"no wait":  {options: apply.RunOptions{NoWait: true}, why: "before its result was read"},
-		"polled":   {options: apply.RunOptions{Poll: true}, err: context.DeadlineExceeded, why: "before its result was read"},
+		"passed":   {status: jobComplete, want: apply.Succeeded},
+		"failed":   {status: jobFailed, want: apply.Failed, why: "its last run failed"},
+		"vanished": {want: apply.Failed, why: "before its result was read"},
+		"no wait":  {options: apply.CommitOptions{NoWait: true}, want: apply.Succeeded, why: "before its result was read"},
+		"polled":   {options: apply.CommitOptions{Deadline: time.Now()}, want: apply.Pending, why: "before its result was read"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
@@ -46,14 +45,14 @@ func TestExpiredJobNeedsEvidence(t *testing.T) {
 				}
 			}
 
-			if err := apply.NewRun(w.user, w.plan(b), c.options).Execute(t.Context()); !errors.Is(err, c.err) {
-				t.Fatalf("got %v, want %v", err, c.err)
+			if err := execute(t.Context(), w.user, w.plan(b), c.options); findStatus(err) != c.want {
+				t.Fatalf("got %v, want %v", err, c.want)
 			}
 			if name != "vanished" {
 				if p := w.plan(b); !p.Empty() || p.Record != nil || len(p.Drift) > 0 {
 					t.Errorf("the next plan has %s and the drift %v", p.Counts(), p.Drift)
 				}
-				if hasTTL := strings.Contains(string(w.get(key).JSON()), `"ttlSecondsAfterFinished":0`); hasTTL == c.options.Poll {
+				if hasTTL := strings.Contains(string(w.get(key).JSON()), `"ttlSecondsAfterFinished":0`); hasTTL != c.options.Deadline.IsZero() {
 					t.Errorf("the Job has its TTL: %t", hasTTL)
 				}
 			}

@@ -75,7 +75,7 @@ func TestRunWarnsOfNodesBehind(t *testing.T) {
 				count := func(k object.Key, n int) {
 					w.status(k, fmt.Sprintf(`{"phase":"Ready","nodes":{"total":2,"applied":%d}}`, n))
 				}
-				if _, err := apply.Apply(t.Context(), w.user, plan(c.before), apply.CommitOptions{}); err != nil {
+				if _, err := applyWithoutWait(t.Context(), w.user, plan(c.before), apply.CommitOptions{}); err != nil {
 					t.Fatal(err)
 				}
 				if c.before == edge {
@@ -86,8 +86,8 @@ func TestRunWarnsOfNodesBehind(t *testing.T) {
 					client = nodeBlindClient{client}
 				}
 				p := plan(c.after)
-				run := apply.NewRun(client, p, apply.RunOptions{Timeout: c.timeout, Accept: acceptAll(p)})
-				if err := run.ExecuteThrough(t.Context(), apply.PhaseApply); err != nil {
+				run := apply.NewRun(client, p, apply.CommitOptions{Timeout: c.timeout, Accept: acceptAll(p)})
+				if err := run.Commit(t.Context()).Err; err != nil {
 					t.Fatal(err)
 				}
 				if strings.Contains(c.after, "Dependency") {
@@ -97,12 +97,13 @@ func TestRunWarnsOfNodesBehind(t *testing.T) {
 					time.AfterFunc(100*time.Millisecond, func() { count(key, 2) })
 				}
 				start := time.Now()
-				if err := run.Execute(t.Context()); err != nil {
-					t.Fatal(err)
+				result := run.Finish(t.Context())
+				if result.Err != nil {
+					t.Fatal(result.Err)
 				}
-				got, limit := strings.Join(run.Warnings, "\n"), time.Second
-				if run.Lag != nil {
-					got, limit = run.Lag.Describe(), 6*time.Second
+				got, limit := strings.Join(result.Warnings, "\n"), time.Second
+				if result.Lag != nil {
+					got, limit = result.Lag.Describe(), 6*time.Second
 				}
 				if took := time.Since(start); !strings.HasPrefix(got, c.want) || c.want == "" && got != "" || took > limit {
 					t.Errorf("got %q after %s, want %q", got, took, c.want)

@@ -16,6 +16,7 @@ import (
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/render"
 )
 
 // as creates an object as the control plane does.
@@ -64,7 +65,7 @@ func TestWait(t *testing.T) {
 	done := make(chan error, 1)
 	k := api.Deployment.Key("default", "web")
 	go func() {
-		done <- apply.Wait(ctx, w.user, apply.Goal{Done: []object.Key{k, api.ConfigMap.Key("default", "a")}}, func(p apply.Progress) { news <- p })
+		done <- await(ctx, w.user, expectReady([]object.Key{k, api.ConfigMap.Key("default", "a")}), func(p apply.Progress) { news <- p })
 	}()
 	expect := func(what string, match func(apply.Progress) bool) {
 		t.Helper()
@@ -115,13 +116,12 @@ func TestWaitNamesWhatIsPending(t *testing.T) {
 	w.apply(bundle(t, deployment("web", "web:1", "")))
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	err := apply.Wait(ctx, w.user, apply.Goal{Done: []object.Key{api.Deployment.Key("default", "web"), api.Pod.Key("default", "none")}}, func(apply.Progress) {})
-	var pending *apply.WaitError
-	if !errors.As(err, &pending) || !errors.Is(err, context.DeadlineExceeded) || len(pending.Pending) != 2 {
+	err := await(ctx, w.user, expectReady([]object.Key{api.Deployment.Key("default", "web"), api.Pod.Key("default", "none")}), func(apply.Progress) {})
+	if r := findResult(err); r.Status != apply.Pending || len(r.Pending) != 2 {
 		t.Fatalf("error is %v", err)
 	}
 	for _, want := range []string{"Deployment.apps default/web is not ready", "Pod default/none is not ready: does not exist"} {
-		if !strings.Contains(err.Error(), want) {
+		if !strings.Contains(formatError(err), want) {
 			t.Errorf("error lacks %q: %v", want, err)
 		}
 	}
@@ -133,8 +133,8 @@ func TestWaitEndsWithAFailure(t *testing.T) {
 	w.apply(bundle(t, deployment("web", "web:1", ""), job("migrate", "")))
 	k := api.Job.Key("default", "migrate")
 	w.status(k, `{"conditions":[{"type":"Failed","status":"True","reason":"BackoffLimitExceeded","message":"limit reached"}]}`)
-	err := apply.Wait(t.Context(), w.user, apply.Goal{Done: []object.Key{api.Deployment.Key("default", "web"), k}}, func(apply.Progress) {})
-	if !errors.Is(err, apply.ErrFailed) || !strings.Contains(err.Error(), "Job.batch default/migrate has failed: the job failed: limit reached") || strings.Contains(err.Error(), "web") {
+	err := await(t.Context(), w.user, expectReady([]object.Key{api.Deployment.Key("default", "web"), k}), func(apply.Progress) {})
+	if findStatus(err) != apply.Failed || !strings.Contains(formatError(err), "Job.batch default/migrate has failed: the job failed: limit reached") || strings.Contains(formatError(err), "web") {
 		t.Errorf("error is %v", err)
 	}
 }
@@ -147,7 +147,7 @@ func TestWaitUntilGone(t *testing.T) {
 	told := make(chan struct{}, 10)
 	done := make(chan error, 1)
 	go func() {
-		done <- apply.Wait(t.Context(), w.user, apply.Goal{Gone: []object.Key{k}}, func(p apply.Progress) {
+		done <- await(t.Context(), w.user, w.plan(render.FromObjects(nil)), func(p apply.Progress) {
 			states = append(states, p.Status.Message)
 			told <- struct{}{}
 		})
@@ -175,19 +175,19 @@ func TestWaitDoesNotReplayEarlierEvents(t *testing.T) {
 		w.apply(b)
 		warn("old-pod", api.Pod)
 		warn("old-deployment", api.Deployment)
-		goal := w.apply(b).Goal()
+		goal := w.apply(b)
 		warn("new-pod", api.Pod)
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		var events []string
 		start := time.Now()
-		err := apply.Wait(ctx, w.user, goal, func(p apply.Progress) {
+		err := await(ctx, w.user, goal, func(p apply.Progress) {
 			if !p.Event.IsZero() {
 				events = append(events, fmt.Sprint(p.Event.Name(), " ", time.Since(start)))
 			}
 		})
-		if got, want := strings.Join(events, ", "), "new-pod 0s, old-deployment 10s"; got != want || !errors.Is(err, context.DeadlineExceeded) {
+		if got, want := strings.Join(events, ", "), "new-pod 0s, old-deployment 10s"; got != want || findStatus(err) != apply.Pending {
 			t.Errorf("got %q, %v; want %q", got, err, want)
 		}
 	})
@@ -206,12 +206,12 @@ func TestWaitDropsOldEventsOnKubernetes(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		events := ""
-		err := apply.Wait(ctx, w.user, p.Goal(), func(p apply.Progress) {
+		err := await(ctx, w.user, p, func(p apply.Progress) {
 			if !p.Event.IsZero() {
 				events += p.Event.Name()
 			}
 		})
-		if events != "new" || !errors.Is(err, context.DeadlineExceeded) {
+		if events != "new" || findStatus(err) != apply.Pending {
 			t.Errorf("got %q, %v", events, err)
 		}
 	})
@@ -245,7 +245,7 @@ func TestReadinessWithNamespacedRights(t *testing.T) {
 			"spec":{"storageClassName":"late","accessModes":["ReadWriteOnce"],"resources":{"requests":{"storage":"1Gi"}}}}`)
 		keys, c := []object.Key{namespace.Key(), service.Key(), claim.Key()}, tenant{w.user}
 		done := make(chan error, 1)
-		go func() { done <- apply.Wait(t.Context(), c, apply.Goal{Done: keys}, func(apply.Progress) {}) }()
+		go func() { done <- await(t.Context(), c, expectReady(keys), func(apply.Progress) {}) }()
 		expectPending := func(n int) {
 			t.Helper()
 			time.Sleep(time.Minute)
@@ -275,17 +275,17 @@ func (unwatchable) Watch(context.Context, api.Kind, uint64, api.ListOptions) (<-
 func TestWaitPollsAndNamesFailedWatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		goal := w.apply(bundle(t, deployment("web", "web:1", ""))).Goal()
+		goal := w.apply(bundle(t, deployment("web", "web:1", "")))
 		wait := func() error {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			return apply.Wait(ctx, unwatchable{w.user}, goal, func(apply.Progress) {})
+			return await(ctx, unwatchable{w.user}, goal, func(apply.Progress) {})
 		}
-		if err := wait(); strings.Count(fmt.Sprint(err), "the watch of deployments failed") != 1 {
+		if err := wait(); strings.Count(formatError(err), "the watch of deployments failed") != 1 {
 			t.Errorf("got %v", err)
 		}
 		time.AfterFunc(10*time.Second, func() {
-			w.status(goal.Done[0], `{"observedGeneration":1,"replicas":2,"updatedReplicas":2,"availableReplicas":2,"readyReplicas":2}`)
+			w.status(goal.ListAwaited()[0], `{"observedGeneration":1,"replicas":2,"updatedReplicas":2,"availableReplicas":2,"readyReplicas":2}`)
 		})
 		if err := wait(); err != nil {
 			t.Error(err)
@@ -315,20 +315,14 @@ func TestWaitForOutdatedInstance(t *testing.T) {
 		for _, changesClass := range []bool{false, true} {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			var last converge.Status
-			err := apply.Wait(ctx, outdating{w.user}, apply.Goal{Done: []object.Key{k}, NeedsCurrentInstances: changesClass}, func(p apply.Progress) { last = p.Status })
+			p := expectReady([]object.Key{k})
+			if changesClass {
+				p.Objects = []apply.ObjectPlan{{Key: api.ServiceClassKind.Key("", "db"), Action: apply.Update}}
+			}
+			err := await(ctx, outdating{w.user}, p, func(p apply.Progress) { last = p.Status })
 			if cancel(); (err != nil) != changesClass || !strings.Contains(last.Message, "exceeded quota") {
 				t.Errorf("class changed: %t; got %v, %+v", changesClass, err, last)
 			}
 		}
 	})
-}
-
-func TestWaitWithoutProgress(t *testing.T) {
-	w := newWorld(t)
-	p := w.apply(bundle(t, job("work", "")))
-	w.status(api.Job.Key("default", "work"), jobComplete)
-
-	if err := apply.Wait(t.Context(), w.user, p.Goal(), nil); err != nil {
-		t.Error(err)
-	}
 }

@@ -96,10 +96,10 @@ type Origin struct {
 	Pos diag.Position
 	// Path is where the document is in the program's value.
 	Path string
+	// Written is a workload as it was before [Bundle.WithDefaults]. It is zero until then.
+	Written object.Object
 
 	value *originValue
-	// written is a workload as it was before WithDefaults. It is zero until then.
-	written object.Object
 }
 
 // originValue is an evaluated tree. One that comes from the cache is unpacked

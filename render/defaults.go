@@ -32,7 +32,7 @@ func (b *Bundle) WithDefaults() (*Bundle, error) {
 	var problems diag.List
 	for i := range result.Documents {
 		d := &result.Documents[i]
-		if !isLongRunning(d.Object) || !d.Origin.written.IsZero() {
+		if !isLongRunning(d.Object) || !d.Origin.Written.IsZero() {
 			continue
 		}
 		problems = append(problems, checkSkippedDefaults(*d)...)
@@ -44,10 +44,10 @@ func (b *Bundle) WithDefaults() (*Bundle, error) {
 			sources().addValuesDigest(d.Object, template)
 		}
 
-		d.Origin.written = d.Object
+		d.Origin.Written = d.Object
 		var err error
 		if d.Object, err = object.FromTree(tree); err != nil {
-			return b, fmt.Errorf("add the defaults to %s: %w", d.Origin.written.Key(), err)
+			return b, fmt.Errorf("add the defaults to %s: %w", d.Origin.Written.Key(), err)
 		}
 	}
 
@@ -60,13 +60,13 @@ func (b *Bundle) WithDefaults() (*Bundle, error) {
 // WithholdDefaults returns the document with the defaults that its previous version has, in place
 // of those from [Bundle.WithDefaults]. previous may be zero. What the user wrote stays as it is.
 func (d Document) WithholdDefaults(previous object.Object) (object.Object, error) {
-	if d.Origin.written.IsZero() {
+	if d.Origin.Written.IsZero() {
 		return d.Object, nil
 	}
 
 	tree := d.Object.Tree()
 	template := reference.Node{Value: tree}.Get("spec.template")
-	written := reference.Node{Value: d.Origin.written.Tree()}.Get("spec.template")
+	written := reference.Node{Value: d.Origin.Written.Tree()}.Get("spec.template")
 	var old reference.Node
 	if !previous.IsZero() {
 		old = reference.Node{Value: previous.Tree()}.Get("spec.template")

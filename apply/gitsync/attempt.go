@@ -88,7 +88,7 @@ func (a *attempt) applyCandidate(ctx context.Context) {
 	}
 
 	a.changes = a.omitAccepted()
-	isDrift := !a.changes.Empty() && len(a.plan.Stages) == 0 && a.repeatsApplied(&a.source.Status, a.source.Generation)
+	isDrift := !a.changes.Empty() && !a.plan.IsStaged() && a.repeatsApplied(&a.source.Status, a.source.Generation)
 	if isDrift && a.source.Spec.Drift == "report" {
 		a.drift = phrase.KeepFirst(a.changes.Differences(), maxLines)
 		if a.before.Rollout == nil || !a.omitCorrections() {
@@ -154,11 +154,15 @@ func (a *attempt) computeFromRecord(ctx context.Context) (*apply.Plan, error) {
 		return nil, err
 	}
 
-	rollout := a.source.Status.Rollout
+	release, err := getRelease(ctx, a.client, a.candidate.summary.release)
+	if err != nil {
+		return nil, err
+	}
+
+	pruning := listPruning(release)
 	for _, o := range plan.Objects {
 		isRemoved := o.Action == apply.Delete || o.Action == apply.Orphan
-		isAccepted := rollout != nil && slices.Contains(rollout.Pruning, o.Key)
-		if isRemoved && !isAccepted {
+		if isRemoved && !slices.Contains(pruning, o.Key) {
 			return nil, fmt.Errorf("%s may be moving to another Source", o.Key)
 		}
 	}
@@ -173,8 +177,7 @@ func (a *attempt) fail(reason string, isTransient bool, err error) {
 
 // failPlan classifies the error of a plan or of its commit.
 func (a *attempt) failPlan(err error) {
-	_, isStale := errors.AsType[*apply.StaleError](err)
-	if isStale || apierrors.IsConflict(err) || transient(err) || errors.Is(err, errMovesUnknown) {
+	if apierrors.IsConflict(err) || transient(err) || errors.Is(err, errMovesUnknown) {
 		a.fail(reasonCluster, true, err)
 		return
 	}
@@ -198,8 +201,8 @@ func (a *attempt) warnOfNodesBehind(ctx context.Context) {
 	}
 }
 
-// A rollout takes several passes. Each runs the stages of a new plan, and the status
-// has what that plan cannot know: see api.SourceRollout.
+// A rollout takes several passes. Each runs the stages of a new plan, which finds
+// the progress in the release. The status has only what concerns commits and approvals.
 
 // beginRollout records a plan that is about to be applied.
 func (a *attempt) beginRollout(approved []string) {
@@ -215,35 +218,15 @@ func (a *attempt) beginRollout(approved []string) {
 	if isNew := addsRevision(a.plan) && !a.changes.Empty(); isNew && !a.candidate.matchesRollout(&next) {
 		next.SettingsDigest = a.candidate.summary.settings
 		next.Digest, next.StartedAt = a.candidate.summary.digest, a.now()
-		next.Created = a.listCreated()
+
 		a.memory.undone = a.plan
 	}
-	next.Pruning, next.Approved = a.plan.ListDeferred(), approved
-	for _, policy := range a.plan.RolloutPolicies {
-		next.Pruning = append(next.Pruning, policy.Key())
-	}
+	next.Approved = approved
 	next.Revision = a.candidate.commit.String()
 	next.Release = a.candidate.summary.release
 	s.Rollout = &next
 	s.CanaryLogs = nil
 	a.memory.begun = restoration{revision: next.Revision, candidate: a.candidate}
-}
-
-// maxCreated bounds api.SourceRollout.Created. After a restart, a rollback keeps the other objects.
-const maxCreated = 1000
-
-// listCreated returns the objects that the plan creates, if a rollback may have to delete them.
-func (a *attempt) listCreated() (created []object.Key) {
-	if a.source.Spec.RollbackAfter == "" {
-		return nil
-	}
-
-	for _, o := range a.plan.Objects {
-		if o.Action == apply.Create && len(created) < maxCreated {
-			created = append(created, o.Key)
-		}
-	}
-	return created
 }
 
 // findUndonePlan returns the plan that began the rollout. After a restart, it returns the
@@ -253,10 +236,15 @@ func (a *attempt) findUndonePlan() *apply.Plan {
 		return a.memory.undone
 	}
 
+	isCreated := map[object.Key]bool{}
+	for _, entry := range a.release.Spec.Inventory {
+		isCreated[buildItemKey(entry)] = entry.CreatedIn > a.source.Status.Rollout.ReadyRevision
+	}
+
 	undone := *a.plan
 	undone.Objects = slices.Clone(undone.Objects)
 	for i, o := range undone.Objects {
-		if slices.Contains(a.source.Status.Rollout.Created, o.Key) {
+		if isCreated[o.Key] {
 			undone.Objects[i] = apply.ObjectPlan{Key: o.Key, Action: apply.Create}
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/apply/internal/canary"
 	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/apply/secret"
@@ -38,16 +39,15 @@ func isCanaryRunning(s *session, release *api.Release, began time.Time) bool {
 	return s.memory.observed.After(began) || c != nil && c.Failure == ""
 }
 
-func (a *attempt) buildCanaryOptions(ctx context.Context) apply.CanaryOptions {
-	o := apply.CanaryOptions{ObservedAt: a.memory.observed}
+func (a *attempt) findMetrics(ctx context.Context) (metrics diagnose.MetricsClient) {
 	// The server's own client has no route to the metrics. Only administrators' Sources use it.
-	if _, ok := a.client.(apply.MetricsClient); !ok && a.client == a.env.Client && a.plan.HasCanaries() && a.loop.o.Impersonate != nil {
+	if _, ok := a.client.(diagnose.MetricsClient); !ok && a.client == a.env.Client && a.plan.HasCanaries() && a.loop.o.Impersonate != nil {
 		admin := cmp.Or(a.source.Status.Author, &api.SourceUser{Username: "system:sync", Groups: []string{"system:masters"}})
 		if c, err := a.loop.o.Impersonate(ctx, *admin); err == nil { // else the canary says that it has no metrics
-			o.Metrics, _ = c.(apply.MetricsClient)
+			metrics, _ = c.(diagnose.MetricsClient)
 		}
 	}
-	return o
+	return metrics
 }
 
 const (
@@ -60,9 +60,9 @@ const (
 
 // captureCanaryLogs returns the Progress function that saves a failed canary's logs before
 // its pods are removed. They stay out of the conditions, and so of Events and notifications.
-func (a *attempt) captureCanaryLogs(ctx context.Context, logs apply.MetricsClient) func(apply.Progress) {
+func (a *attempt) captureCanaryLogs(ctx context.Context, logs diagnose.MetricsClient) func(apply.Progress) {
 	if logs == nil {
-		logs, _ = a.client.(apply.MetricsClient)
+		logs, _ = a.client.(diagnose.MetricsClient)
 	}
 
 	return func(x apply.Progress) {
@@ -82,9 +82,9 @@ func saveCanaryLogs(s *session, deployment object.Key, lines []string) {
 	s.source.Status.CanaryLogs = lines
 }
 
-func (a *attempt) readCanaryLogs(ctx context.Context, logs apply.MetricsClient, deployment object.Key) []string {
+func (a *attempt) readCanaryLogs(ctx context.Context, logs diagnose.MetricsClient, deployment object.Key) []string {
 	lines := []string{fmt.Sprintf("%s failed at commit %.12s", deployment, a.candidate.commit.ID)}
-	tails, err := apply.ReadCanaryLogs(ctx, a.client, logs, deployment)
+	tails, err := diagnose.ReadCanaryLogs(ctx, a.client, logs, deployment)
 	if err != nil {
 		return append(lines, "the logs of the new pods cannot be read: "+err.Error())
 	}
@@ -175,7 +175,7 @@ func listHeldDeployments(ctx context.Context, s *session) (hasBegun bool, held [
 // endAbandonedCanary reports whether it has removed a canary's pods. The sweeper would too,
 // but a new one first watches for the whole of canary.MaxSilence, and a single sync has none.
 func endAbandonedCanary(ctx context.Context, s *session, live object.Object) bool {
-	if s.source.Spec.Suspend || !apply.IsCanaryAbandoned(live, time.Now()) {
+	if s.source.Spec.Suspend || !canary.IsAbandoned(live, time.Now()) {
 		return false
 	}
 

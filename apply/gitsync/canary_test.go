@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/apply/internal/canary"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
@@ -35,7 +36,7 @@ func mentions(s *api.Source, text string) bool {
 // loggingClient gives each pod a container with a long log, and one with a forbidden log.
 type loggingClient struct {
 	api.Client
-	apply.MetricsClient
+	diagnose.MetricsClient
 }
 
 func (c loggingClient) List(ctx context.Context, k api.Kind, o api.ListOptions) (*api.List, error) {
@@ -64,7 +65,7 @@ func TestFailedCanaryShowsLogs(t *testing.T) {
 	t.Parallel()
 	w := newServerWorld(t, apply.Writ)
 	w.options.Impersonate = func(context.Context, api.SourceUser) (api.Client, error) {
-		return loggingClient{w.applier, w.applier.(apply.MetricsClient)}, nil
+		return loggingClient{w.applier, w.applier.(diagnose.MetricsClient)}, nil
 	}
 	w.restart()
 	w.startCanary("2s")
@@ -131,7 +132,7 @@ func TestCanaryWithoutMirror(t *testing.T) {
 			return rename(strings.NewReplacer(o.Meta().Labels[api.LabelCanaryHeartbeat], "1"), o)
 		})
 		w.until("shop", "without a canary", func(s *api.Source) bool { return mentions(s, "canary was ended") && !mentions(s, "still has") })
-		if state := apply.DescribeCanary(w.get(web)); state != "" {
+		if state := canary.Describe(w.get(web)); state != "" {
 			t.Errorf("the canary still runs: %s", state)
 		}
 

@@ -45,7 +45,10 @@ func (a *attempt) confine(ctx context.Context, plan *apply.Plan) error {
 
 // findTrespass describes a write whose effect leaves the namespaces own, or returns "".
 func findTrespass(plan *apply.Plan, documents []render.Document, own []string) string {
-	keys := append([]object.Key{api.ReleaseKind.Key(plan.Namespace, plan.Release)}, plan.DeleteHooks...)
+	keys := []object.Key{api.ReleaseKind.Key(plan.Namespace, plan.Release)}
+	for _, h := range plan.DeleteHooks {
+		keys = append(keys, h.Key)
+	}
 	for _, o := range plan.Objects {
 		keys = append(keys, o.Key)
 		if o.Action == apply.Update && isNamespace(o.Key) && slices.ContainsFunc(o.Changes, changesPodSecurity) {

@@ -145,7 +145,7 @@ func (g *gate) listApprovalScopes() []string {
 
 func writesSecret(plan *apply.Plan) bool {
 	return slices.ContainsFunc(plan.Objects, func(o apply.ObjectPlan) bool { return secret.Is(o.Key) && isWrite(o) && o.Action != apply.Delete }) ||
-		slices.ContainsFunc(plan.Stages, func(s apply.Stage) bool {
+		slices.ContainsFunc(plan.Steps, func(s apply.Step) bool {
 			return slices.ContainsFunc(s.Hooks, func(h apply.Hook) bool { return secret.Is(h.Key) })
 		})
 }

@@ -1,8 +1,6 @@
 package gitsync_test
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -32,8 +30,8 @@ spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: "jo
 
 		plan, err := apply.ComputeRollback(t.Context(), w.applier, 0, apply.Options{Release: "shop", Target: w.options.Target, By: "ann"})
 		check(t, err)
-		_, err = apply.Apply(t.Context(), w.applier, plan, apply.CommitOptions{Hooks: &apply.HookOptions{Timeout: time.Millisecond}})
-		if !errors.Is(err, context.DeadlineExceeded) {
+		result, err := apply.Apply(t.Context(), w.applier, plan, apply.CommitOptions{Timeout: time.Millisecond})
+		if result.Status != apply.Pending {
 			t.Fatalf("got %v, want a running hook", err)
 		}
 
@@ -58,9 +56,12 @@ func (w *serverWorld) rollBackThrough(revision int64, last apply.Phase) {
 	for attempt := 0; ; attempt++ {
 		plan, err := apply.ComputeRollback(w.t.Context(), w.applier, revision, apply.Options{Release: "shop", Target: w.options.Target, By: "ann"})
 		check(w.t, err)
-		o := apply.RunOptions{Accept: apply.NameRisks(plan.ListRisks())}
+		o := apply.CommitOptions{Accept: apply.NameRisks(plan.ListRisks())}
 
-		err = apply.NewRun(w.applier, plan, o).ExecuteThrough(w.t.Context(), last)
+		run := apply.NewRun(w.applier, plan, o)
+		if err = run.Commit(w.t.Context()).Err; last != apply.PhaseApply {
+			err = run.Finish(w.t.Context()).Err
+		}
 		if err == nil || attempt == 3 {
 			check(w.t, err)
 			return

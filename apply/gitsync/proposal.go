@@ -39,21 +39,22 @@ func (p *proposal) repeatsApplied(s *api.SourceStatus, generation int64) bool {
 // recreatesForCanary reports whether a canary would create a missing object of the live
 // revision. It would have untested content, and be deleted if the canary fails.
 func (p *proposal) recreatesForCanary() bool {
-	return slices.ContainsFunc(p.plan.Stages, func(s apply.Stage) bool {
-		return slices.ContainsFunc(p.release.Spec.Inventory, func(i api.InventoryItem) bool { return slices.Contains(s.Created, buildItemKey(i)) })
-	})
+	isListed := func(w apply.Write) bool {
+		return slices.ContainsFunc(p.release.Spec.Inventory, func(i api.InventoryItem) bool { return buildItemKey(i) == w.Key })
+	}
+	return slices.ContainsFunc(p.plan.Steps, func(s apply.Step) bool { return len(s.Canaries) > 0 && slices.ContainsFunc(s.Writes, isListed) })
 }
 
 // omitAccepted returns the plan without the deletions that an earlier pass accepted
 // and deferred. Those need no second approval, and are not drift.
 func (p *proposal) omitAccepted() *apply.Plan {
-	rollout := p.base.Rollout
-	if rollout == nil || len(rollout.Pruning) == 0 {
+	pruning := listPruning(p.release)
+	if len(pruning) == 0 {
 		return p.plan
 	}
 	rest := *p.plan
 	rest.Objects = slices.DeleteFunc(slices.Clone(rest.Objects), func(o apply.ObjectPlan) bool {
-		return o.Action == apply.Delete && slices.Contains(rollout.Pruning, o.Key)
+		return o.Action == apply.Delete && slices.Contains(pruning, o.Key)
 	})
 	return &rest
 }
@@ -64,14 +65,7 @@ func (p *proposal) omitCorrections() bool {
 	if slices.ContainsFunc(p.changes.Objects, func(o apply.ObjectPlan) bool { return isWrite(o) && o.Action != apply.Update }) {
 		return false
 	}
-	rest := *p.plan
-	rest.Objects = slices.Clone(rest.Objects)
-	for i, o := range rest.Objects {
-		if o.Action == apply.Update {
-			rest.Objects[i] = apply.ObjectPlan{Key: o.Key, Action: apply.Unchanged, Base: o.Base, NoWait: o.NoWait}
-		}
-	}
-	p.plan = &rest
+	p.plan = p.plan.WithoutUpdates()
 	p.changes = p.omitAccepted()
 	return true
 }
@@ -101,6 +95,16 @@ func (p *proposal) locateObjects(objects []apply.Progress) (list diag.List) {
 		list = append(list, diag.Diagnostic{Pos: positions[o.Key], Object: o.Key.String()})
 	}
 	return diag.From(p.candidate.rendering.Locate(list))
+}
+
+// listPruning returns the objects whose deletion an earlier apply has accepted and deferred.
+func listPruning(r *api.Release) (keys []object.Key) {
+	for _, entry := range r.Spec.Inventory {
+		if entry.Pruning {
+			keys = append(keys, buildItemKey(entry))
+		}
+	}
+	return keys
 }
 
 func addsRevision(plan *apply.Plan) bool { return plan.Record != nil && !plan.Record.Amends }

@@ -95,7 +95,7 @@ func (r *report) updateStatus(s *api.SourceStatus) {
 	r.setCondition(s, stage, metav1.ConditionFalse, reason, message)
 	if s.PartialRevision != "" {
 		message += "\n" + s.PartialRevision + " is partly applied"
-	} else if s.AppliedRevision != "" && (r.release == nil || r.describeManualChange() == "") {
+	} else if s.AppliedRevision != "" && (r.release == nil || r.plan == nil || r.describeManualChange() == "") {
 		message += "\n" + s.AppliedRevision + " stays applied"
 	}
 	r.setCondition(s, api.SourceReady, metav1.ConditionFalse, reason, message)

@@ -76,7 +76,7 @@ func (s *session) buildReleaseOptions(namespace, release string) apply.Options {
 		Release: release, Namespace: namespace, Target: s.loop.o.Target,
 		By:          appliedByPrefix + s.source.Namespace + "/" + s.source.Name,
 		ForceFields: []string{"all"}, Orphan: !spec.PrunesRemoved(),
-		RevertAdditions: true, IgnoreFields: ignored, Poll: true,
+		RevertAdditions: true, IgnoreFields: ignored, IsSynced: true,
 		CheckPrometheusURL: s.loop.checkPrometheusURL,
 	}
 }
@@ -210,6 +210,12 @@ func describe(err error) string {
 			line += " (fix: " + d.Hint + ")"
 		}
 		lines = append(lines, line)
+
+		if d.Code == "PARTIAL" { // its notes say what is applied
+			for _, note := range d.Notes {
+				lines = append(lines, "  "+note.Text)
+			}
+		}
 	}
 	return strings.Join(lines, "\n")
 }

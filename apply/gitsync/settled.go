@@ -39,7 +39,7 @@ func (p *pass) settle(ctx context.Context, o *outcome) *settled {
 		}
 	}
 
-	unready, err := apply.Look(ctx, recorder, plan.Goal().Done)
+	unready, err := apply.Look(ctx, recorder, plan.ListAwaited())
 	if err != nil || len(unready) > 0 {
 		return nil
 	}

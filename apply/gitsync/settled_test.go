@@ -53,7 +53,7 @@ func (w *serverWorld) renderHead() *render.Bundle {
 
 func (w *serverWorld) wantEmptyPlan(b *render.Bundle) {
 	w.t.Helper()
-	plan, err := apply.Compute(w.t.Context(), w.applier, b, apply.Options{Release: "shop", Target: w.options.Target, Poll: true, ForceFields: []string{"all"}})
+	plan, err := apply.Compute(w.t.Context(), w.applier, b, apply.Options{Release: "shop", Target: w.options.Target, IsSynced: true, ForceFields: []string{"all"}})
 	check(w.t, err)
 	if !plan.Empty() {
 		w.t.Fatalf("the uncached plan is not empty: %q", plan.ListChanges())
@@ -69,7 +69,7 @@ func (w *serverWorld) rollBack() {
 
 	plan, err := apply.ComputeRollback(w.t.Context(), w.applier, previous.Spec.Revision, apply.Options{Release: "shop", Target: w.options.Target, By: "ann"})
 	check(w.t, err)
-	_, err = apply.Apply(w.t.Context(), w.applier, plan, apply.CommitOptions{})
+	_, err = apply.Apply(w.t.Context(), w.applier, plan, apply.CommitOptions{NoWait: true})
 	check(w.t, err)
 }
 

@@ -31,7 +31,7 @@ func (c undoingClient) Transact(ctx context.Context, t api.Transaction) (*api.Tr
 	if err != nil {
 		return nil, err
 	}
-	_, err = apply.Apply(ctx, c.user, plan, apply.CommitOptions{})
+	_, err = apply.Apply(ctx, c.user, plan, apply.CommitOptions{NoWait: true})
 	return result, err
 }
 

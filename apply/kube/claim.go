@@ -24,9 +24,11 @@ type claim struct {
 	// next is the record when all is done, present the one until then.
 	next, present *api.Release
 	marks         map[string]string
-	version       string
-	kept          chan struct{}
-	stop          context.CancelFunc
+	// written is the ConfigMap of the last write, and version is the one that the next write replaces.
+	written object.Object
+	version string
+	kept    chan struct{}
+	stop    context.CancelFunc
 }
 
 // claim writes the record of a release that op is about to replace, if it is
@@ -127,7 +129,7 @@ func (h *claim) write(ctx context.Context, r *api.Release) error {
 	}
 	written, err := h.cluster.keep(ctx, o, h.marks, h.version)
 	if err == nil {
-		h.version = written.Meta().ResourceVersion
+		h.written, h.version = written, written.Meta().ResourceVersion
 	}
 	return err
 }
@@ -171,12 +173,16 @@ func (h *claim) finish(w *work) (object.Object, error) {
 	identify(h.next, w)
 	ctx := context.Background() // what is done is to be recorded, whoever interrupts
 	err := retry(ctx, func(ctx context.Context, _ bool) error { return h.write(ctx, h.next) })
+	if err == nil {
+		return decodeRecord(h.written)
+	}
+
 	written, readErr := h.cluster.Get(ctx, api.ReleaseKind.Key(h.next.Namespace, h.next.Name))
 	if readErr != nil {
 		return written, fmt.Errorf("read the release: %w", readErr)
 	}
 	// An answer may have been lost, and the same written twice.
-	if r, decodeErr := api.Decode[api.Release](written); err != nil && (decodeErr != nil || r.Spec.Transaction != h.next.Spec.Transaction || r.Spec.Revision != h.next.Spec.Revision) {
+	if r, decodeErr := api.Decode[api.Release](written); decodeErr != nil || r.Spec.Transaction != h.next.Spec.Transaction || r.Spec.Revision != h.next.Spec.Revision {
 		return written, fmt.Errorf("record the release: %w", err)
 	}
 	return written, nil
@@ -239,17 +245,20 @@ func (w *work) writeRecord(ctx context.Context, op api.Operation) error {
 		_, _, err := c.Apply(ctx, op.Object, client.ApplyOptions{Force: true})
 		return err
 	}
-	if api.RevisionKind.Is(op.Object) && op.Action == api.ActionCreate {
-		// An apply that stopped halfway has left a revision of this number.
-		if left, err := c.Client.Get(ctx, k); err == nil {
-			op.ResourceVersion = left.Meta().ResourceVersion
-		}
-	}
 
 	marks := map[string]string{}
 	if outcome := op.Object.Meta().Annotations[api.AnnotationOutcome]; outcome != "" {
 		marks[markOutcome] = outcome
 	}
 	_, err := c.keep(ctx, op.Object, marks, op.ResourceVersion)
+	if !apierrors.IsAlreadyExists(err) || !api.RevisionKind.Is(op.Object) {
+		return err
+	}
+
+	// An apply that stopped halfway has left a revision of this number.
+	left, err := c.Client.Get(ctx, k)
+	if err == nil {
+		_, err = c.keep(ctx, op.Object, marks, left.Meta().ResourceVersion)
+	}
 	return err
 }

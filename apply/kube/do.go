@@ -91,7 +91,7 @@ func (w *work) do(ctx context.Context) (*api.TransactionResult, error) {
 		held.leave(w)
 	}
 	if err != nil {
-		return nil, &api.PartialError{Done: done + len(p.open), Operations: len(p.open) + len(p.objects) + len(p.close), Err: err}
+		return nil, &api.PartialError{Done: done + len(p.open), Operations: len(p.open) + len(p.objects) + len(p.close), Applied: w.applied, Err: err}
 	}
 	return w.result(), nil
 }
@@ -148,11 +148,14 @@ func (w *work) objects(ctx context.Context, all []int) (done int, err error) {
 			mu.Lock()
 			defer mu.Unlock()
 			done += steps
+			if err == nil {
+				w.applied = append(w.applied, w.ops[i].Object.Key())
+			}
 			errs[i] = err
 			return err
 		})
-		if failed == nil && stage == defineStage {
-			failed = w.waitUntilServed(ctx, list, errs)
+		if failed == nil && stage == workStage-1 { // the server has had the stages since then to establish them
+			failed = w.waitUntilServed(ctx, order[defineStage], errs)
 		}
 		if failed != nil {
 			if ctx.Err() != nil {
@@ -171,7 +174,7 @@ func (w *work) objects(ctx context.Context, all []int) (done int, err error) {
 // that were written, and no others.
 func (w *work) waitUntilServed(ctx context.Context, list []int, errs []error) error {
 	pending := slices.Clone(list)
-	for deadline := time.Now().Add(patience); len(pending) > 0; {
+	for begin := time.Now(); len(pending) > 0; {
 		if d, err := w.cluster.Discover(ctx); err == nil {
 			pending = slices.DeleteFunc(pending, func(i int) bool { return isServed(w.ops[i].Object, d) })
 		}
@@ -179,7 +182,8 @@ func (w *work) waitUntilServed(ctx context.Context, list []int, errs []error) er
 			break
 		}
 
-		if time.Now().After(deadline) || !sleep.For(ctx, 50*time.Millisecond) {
+		waited := time.Since(begin)
+		if waited > patience || !sleep.For(ctx, min(50*time.Millisecond+waited/2, time.Second)) {
 			i := pending[0]
 			why := "it is missing from API discovery"
 			if o, err := w.cluster.Client.Get(ctx, w.ops[i].Object.Key()); err == nil {

@@ -86,7 +86,7 @@ func (c *Cluster) List(ctx context.Context, k api.Kind, o api.ListOptions) (*api
 			return nil, err
 		}
 	}
-	if k.Kind == api.RevisionKind.Kind {
+	if k.Kind == api.RevisionKind.Kind && len(list.Items) > 0 {
 		err = c.dropUnfinished(ctx, list, o.Namespace)
 	}
 	return list, err

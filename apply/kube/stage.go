@@ -23,6 +23,8 @@ type work struct {
 	cluster *Cluster
 	ops     []api.Operation
 	results []object.Object
+	// applied are the objects that are written so far.
+	applied []object.Key
 	// deleted and created are the objects that the operations delete and create.
 	deleted, created map[object.Key]bool
 	// definitions are the CRDs that they write, by the kind defined.

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/internal/impact"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/protect"
@@ -13,7 +14,7 @@ import (
 // changes and interruptions are the results of predictOrder.
 func predictRisks(p Pair, changes []order.Change, interruptions []apply.Interruption, closures []Closure) []apply.Risk {
 	plan := apply.Plan{
-		Namespace: p.Namespace, Held: len(p.Old.Documents), Interruptions: interruptions, LeftData: apply.CompareData(p.Old, p.New),
+		Namespace: p.Namespace, Held: len(p.Old.Documents), Interruptions: interruptions, LeftData: impact.CompareData(p.Old, p.New),
 		ProtectsData:         !p.Old.Unprotected.Data || !p.New.Unprotected.Data,
 		ProtectsAvailability: !p.Old.Unprotected.Availability || !p.New.Unprotected.Availability,
 	}

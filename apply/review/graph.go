@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/writ-dev/writ/apply/diagram"
+	"github.com/writ-dev/writ/internal/diagram"
 )
 
 // The limits of a drawing. Mermaid itself refuses 500 edges or 50,000 characters.

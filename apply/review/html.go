@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/writ-dev/writ/apply/internal/display"
+	"github.com/writ-dev/writ/internal/visible"
 )
 
 //go:embed page.html
@@ -17,11 +17,11 @@ var pageText string
 // HTML writes the review to w as a self-contained HTML page.
 func (r *Review) HTML(w io.Writer) error {
 	page, err := template.New("page").Funcs(template.FuncMap{
-		"subject": func(g Group) string { return display.Escape(g.subject()) },
-		"text":    display.Escape,
+		"subject": func(g Group) string { return visible.Escape(g.subject()) },
+		"text":    visible.Escape,
 		"lines":   Group.lines,
 		"class":   classifyLine,
-		"name":    func(o Object) string { return display.Escape(o.name()) },
+		"name":    func(o Object) string { return visible.Escape(o.name()) },
 		"open":    func(g Group) bool { return g.Action == Changed && len(g.Changes) <= 20 },
 		"environments": func(g Group) string {
 			var names []string

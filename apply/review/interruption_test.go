@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/review"
 	"github.com/writ-dev/writ/render"
 )
@@ -37,12 +37,12 @@ func TestInterruptionsFollowFromDocuments(t *testing.T) {
 	}{
 		"rolling update":      {[]string{server}, []string{formatServer("ledger", "ledger:2", "")}, nil},
 		"scaled":              {[]string{recreated}, []string{formatServer("ledger", "ledger:1", recreate+`"replicas":3,`)}, nil},
-		"recreated":           {[]string{recreated}, []string{formatServer("ledger", "ledger:2", recreate)}, []string{apply.InterruptionNoOverlap}},
+		"recreated":           {[]string{recreated}, []string{formatServer("ledger", "ledger:2", recreate)}, []string{order.ReasonNoOverlap}},
 		"renamed":             {[]string{server}, []string{rename(server)}, nil},
-		"renamed, recreated":  {[]string{recreated}, []string{rename(recreated)}, []string{apply.InterruptionNoOverlap}},
+		"renamed, recreated":  {[]string{recreated}, []string{rename(recreated)}, []string{order.ReasonNoOverlap}},
 		"selector":            {[]string{server}, []string{reselect(server)}, nil},
-		"selector, recreated": {[]string{recreated}, []string{reselect(recreated)}, []string{apply.InterruptionReplaced}},
-		"revoked":             {[]string{server, web, webCallsLedger}, []string{server, web}, []string{apply.InterruptionRevoked}},
+		"selector, recreated": {[]string{recreated}, []string{reselect(recreated)}, []string{order.ReasonReplaced}},
+		"revoked":             {[]string{server, web, webCallsLedger}, []string{server, web}, []string{order.ReasonRevoked}},
 		"revoked in rollout":  {[]string{server, web, webCallsLedger}, []string{server, formatServer("web", "web:2", "")}, nil},
 	} {
 		for _, target := range []string{"writ", "kube"} {

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/writ-dev/writ/apply/internal/display"
+	"github.com/writ-dev/writ/internal/visible"
 )
 
 // MaxComment is a limit for [Review.Markdown] that fits a GitHub comment. GitHub allows
@@ -191,8 +192,8 @@ func (m *markdown) formatBlock(lines []string, room int) (string, bool) {
 	out.WriteString(fence + "diff\n")
 	room -= 2*len(fence) + 50
 	for i, line := range lines {
-		if line = display.Escape(line); m.limit > 0 {
-			line = display.Truncate(line, display.MaxLine)
+		if line = visible.Escape(line); m.limit > 0 {
+			line = visible.Truncate(line, display.MaxLine)
 		}
 		if room -= utf8.RuneCountInString(line) + 1; room < 0 {
 			return fmt.Sprintf("%s… %d more lines in the attachment\n%s\n", &out, len(lines)-i, fence), false
@@ -204,7 +205,7 @@ func (m *markdown) formatBlock(lines []string, room int) (string, bool) {
 
 // code is text that Markdown leaves alone.
 func code(s string) string {
-	s = display.Escape(strings.ReplaceAll(s, "|", "¦"))
+	s = visible.Escape(strings.ReplaceAll(s, "|", "¦"))
 	ticks := "`"
 	for strings.Contains(s, ticks) {
 		ticks += "`"
@@ -219,5 +220,5 @@ func code(s string) string {
 }
 
 func html(s string) string {
-	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "@", "&#64;", "`", "&#96;").Replace(display.Escape(s))
+	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "@", "&#64;", "`", "&#96;").Replace(visible.Escape(s))
 }

@@ -4,8 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/internal/change"
 	"github.com/writ-dev/writ/apply/internal/custody"
+	"github.com/writ-dev/writ/apply/internal/impact"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/internal/risk"
@@ -129,8 +130,8 @@ func (c *comparison) recordRisks(g *Group, old, new object.Object) {
 			c.review.Risks[len(c.review.Risks)-1].Field = paths[0]
 		}
 	}
-	if change := apply.CompareProviders(old, new); change != nil {
-		add(NewProvider, change.Describe())
+	if move := change.CompareProviders(old, new); move != nil {
+		add(NewProvider, move.Describe())
 	}
 	add(NewRights, risk.DescribeNewRights(old, new)...)
 	add(OpenedAccess, risk.DescribeOpenedAccess(old, new)...)
@@ -153,7 +154,7 @@ func (c *comparison) recordBrokenReferences(p Pair) {
 }
 
 func (c *comparison) recordLeftData(p Pair) {
-	for _, d := range apply.CompareData(p.Old, p.New) {
+	for _, d := range impact.CompareData(p.Old, p.New) {
 		source, _ := p.Old.Find(d.Source)
 		c.review.Risks = append(c.review.Risks, Risk{
 			Category: LeftData, Environment: p.Environment, Key: d.Source, Pos: source.Origin.Pos,

@@ -5,7 +5,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/writ-dev/writ/apply/internal/display"
+	"github.com/writ-dev/writ/internal/visible"
 )
 
 // maxTerminalLine keeps binary data from flooding a terminal.
@@ -32,16 +32,16 @@ func (r *Review) Text(w io.Writer, colour bool) error {
 		for _, s := range sections {
 			out.WriteString(strings.ToLower(s.Title[:1]) + s.Title[1:] + ":\n")
 			for _, line := range s.Lines {
-				out.WriteString("  " + paint(display.Escape(line)) + "\n")
+				out.WriteString("  " + paint(visible.Escape(line)) + "\n")
 			}
 		}
 	}
 
-	fmt.Fprintf(&out, "%s..%s: %s\n", display.Escape(r.Base), display.Escape(r.Head), r.Summary())
+	fmt.Fprintf(&out, "%s..%s: %s\n", visible.Escape(r.Base), visible.Escape(r.Head), r.Summary())
 	environments, omitted := r.selectEnvironments()
 	for _, e := range environments {
 		if e.Name != "" {
-			fmt.Fprintf(&out, "  %s: %d added, %d changed, %d removed%s\n", display.Escape(e.Name), e.Added, e.Changed, e.Removed, e.where())
+			fmt.Fprintf(&out, "  %s: %d added, %d changed, %d removed%s\n", visible.Escape(e.Name), e.Added, e.Changed, e.Removed, e.where())
 		}
 	}
 	if omitted > 0 {
@@ -51,19 +51,19 @@ func (r *Review) Text(w io.Writer, colour bool) error {
 
 	for _, g := range r.arrangeGroups() {
 		if g.Heading != "" {
-			out.WriteString("\n== " + display.Escape(g.Heading) + "\n")
+			out.WriteString("\n== " + visible.Escape(g.Heading) + "\n")
 		}
-		out.WriteString("\n" + display.Escape(g.title()))
+		out.WriteString("\n" + visible.Escape(g.title()))
 		if len(g.Objects) > 1 {
-			out.WriteString(": " + display.Escape(g.names(5)))
+			out.WriteString(": " + visible.Escape(g.names(5)))
 		}
 		if pos := g.Objects[0].Pos; pos.IsValid() {
-			out.WriteString("  (" + display.Escape(pos.String()) + ")")
+			out.WriteString("  (" + visible.Escape(pos.String()) + ")")
 		}
 		out.WriteString("\n")
 		for _, line := range g.lines() {
-			line = display.Truncate(line, maxTerminalLine)
-			out.WriteString("  " + paint(display.Escape(line)) + "\n")
+			line = visible.Truncate(line, maxTerminalLine)
+			out.WriteString("  " + paint(visible.Escape(line)) + "\n")
 		}
 	}
 

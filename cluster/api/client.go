@@ -45,6 +45,8 @@ type ListOptions struct {
 	// FieldSelector selects objects by field, in Kubernetes syntax such as
 	// "spec.nodeName=a".
 	FieldSelector string
+	// NamesOnly lets a list omit all but the metadata of its items, even their kind.
+	NamesOnly bool
 	// FewBookmarks makes a watch send Bookmark events only occasionally. Without it,
 	// every write to the cluster wakes the watch to send one, which is costly on a
 	// server with many watches.
@@ -163,6 +165,8 @@ type PartialError struct {
 	// Err is why one of the remaining operations was rejected, in the form of a
 	// transaction's error.
 	Err error
+	// Applied lists the objects whose operations are all done.
+	Applied []object.Key
 }
 
 // Error returns the number of completed operations and the error that stopped the

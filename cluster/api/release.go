@@ -178,6 +178,12 @@ type InventoryItem struct {
 	// uses the Secret, which is kept as long as a rollback to that revision is
 	// possible.
 	RetainedFor int64 `json:"retainedFor,omitempty"`
+	// CreatedIn is the revision whose apply created the object. It is zero for an adopted object, and
+	// if that is unknown.
+	CreatedIn int64 `json:"createdIn,omitempty"`
+	// Pruning is true if an apply has accepted the deletion of the object, and waits with it until
+	// the release is ready.
+	Pruning bool `json:"pruning,omitempty"`
 }
 
 // DeepCopyObject implements [runtime.Object].

@@ -376,11 +376,6 @@ type SourceRollout struct {
 	ReadyRevision int64 `json:"readyRevision,omitempty"`
 	// ReadyCommit is the commit of the last revision that was ready.
 	ReadyCommit string `json:"readyCommit,omitempty"`
-	// Created lists up to 1,000 objects that the manifests add to the cluster, which a
-	// rollback may delete. It is set only with spec.rollbackAfter.
-	Created []object.Key `json:"created,omitempty"`
-	// Pruning lists the objects that will be deleted once the release is ready.
-	Pruning []object.Key `json:"pruning,omitempty"`
 	// Approved identifies the approved changes of waves that are not applied yet, and
 	// records an approval of the rollout's interruptions.
 	Approved []string `json:"approved,omitempty"`

@@ -50,6 +50,10 @@ func (c *Client) readPages(ctx context.Context, k api.Kind, o api.ListOptions, l
 func (c *Client) visitPages(ctx context.Context, k api.Kind, o api.ListOptions, limit string, visit func(object.Object)) (revision uint64, err error) {
 	r := request{method: http.MethodGet, path: collection(k, o.Namespace), query: selectors(o)}
 	r.query.Set("limit", limit)
+	if o.NamesOnly {
+		r.accept = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json"
+	}
+
 	for {
 		var page struct {
 			Metadata metav1.ListMeta   `json:"metadata"`

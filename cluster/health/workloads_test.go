@@ -10,7 +10,7 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/cluster/api"
 )
 
@@ -138,7 +138,7 @@ func TestWorkloadRules(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newHealthyFacts()
-			f.InspectCanary = apply.InspectCanary
+			f.InspectCanary = diagnose.DescribeCanary
 			f.Workloads = &test.facts
 			expectFindings(t, f, test.want)
 		})

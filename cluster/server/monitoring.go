@@ -27,7 +27,7 @@ type MonitoringOptions struct {
 	// alerts reach no receiver.
 	Heartbeats []string
 	// InspectCanary lets the health checks find abandoned canaries; use
-	// apply.InspectCanary. If it is nil, canaries are reported as not checked.
+	// diagnose.DescribeCanary. If it is nil, canaries are reported as not checked.
 	InspectCanary health.CanaryInspector
 	// MaxBytes limits the size of the history on disk. The default is 2 GiB.
 	MaxBytes int64

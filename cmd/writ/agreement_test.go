@@ -209,7 +209,7 @@ func (s *side) applyAndDescribe(b *render.Bundle) map[string]string {
 	}
 	plan, err = apply.Compute(ctx, s.client, b, forced)
 	s.must(err)
-	_, err = apply.Apply(ctx, s.client, plan, apply.CommitOptions{Bundle: b})
+	_, err = apply.Apply(ctx, s.client, plan, apply.CommitOptions{NoWait: true, Bundle: b})
 	s.must(err)
 	for _, o := range plan.Objects {
 		outcome["action on "+o.Key.String()] = string(o.Action)

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/controller"
@@ -39,24 +41,25 @@ func testCanaryEnds(t *testing.T, target, kubeconfig string) {
 	t.Log("cancelled between the pass and the promotion")
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	err := l.execute(ctx, l.plan("1s"), apply.RunOptions{Progress: func(p apply.Progress) {
+	result := l.execute(ctx, l.plan("1s"), apply.CommitOptions{Progress: func(p apply.Progress) {
 		if p.Status.Reason == apply.ReasonCanary && p.Status.State == converge.Done {
 			cancel()
 		}
 	}})
-	if e, ok := errors.AsType[*apply.CanaryError](err); !ok || !e.Removed || l.isHeld() {
+	if err := result.Err; !strings.Contains(fmt.Sprint(err), "its new pods were removed") || l.isHeld() {
 		t.Fatalf("got %v, want a removed canary", err)
 	}
 
 	t.Log("a heartbeat makes no plan stale")
 	l.await("the observation", func() bool {
 		l.poll(l.plan("1h"))
-		return strings.Contains(apply.DescribeCanary(l.readWeb()), "observing")
+		state, _ := diagnose.DescribeCanary(l.readWeb(), time.Now())
+		return strings.Contains(state, "observing")
 	})
 	earlier := l.plan("1h")
 	l.ageHeartbeat()
 	l.poll(l.plan("1h"))
-	if apply.IsCanaryAbandoned(l.readWeb(), time.Now()) {
+	if l.isAbandoned() {
 		t.Fatal("the heartbeat was not renewed")
 	}
 	l.poll(earlier)
@@ -70,7 +73,7 @@ func testCanaryEnds(t *testing.T, target, kubeconfig string) {
 		return slices.ContainsFunc(l.list(api.EventKind), func(e object.Object) bool { return e.Tree()["reason"] == "CanaryAbandoned" })
 	})
 	if next := l.plan("1h"); l.isHeld() || !next.HasCanaries() || strings.Contains(strings.Join(next.Warnings, " "), "held") {
-		t.Errorf("the next plan has the stages %v and the warnings %q", next.Stages, next.Warnings)
+		t.Errorf("the next plan has the stages %v and the warnings %q", next.Steps, next.Warnings)
 	}
 }
 
@@ -95,7 +98,7 @@ func (l canaryLab) plan(duration string) *apply.Plan {
 }
 
 // quietNodes have no logs and no alerts.
-type quietNodes struct{ apply.MetricsClient }
+type quietNodes struct{ diagnose.MetricsClient }
 
 func (quietNodes) ListAlerts(context.Context, string) ([]api.Alert, error) { return nil, nil }
 
@@ -103,16 +106,16 @@ func (quietNodes) Logs(context.Context, string, string, client.LogOptions) (io.R
 	return io.NopCloser(strings.NewReader("")), nil
 }
 
-func (l canaryLab) execute(ctx context.Context, p *apply.Plan, o apply.RunOptions) error {
+func (l canaryLab) execute(ctx context.Context, p *apply.Plan, o apply.CommitOptions) *apply.Result {
 	o.Accept = apply.NameRisks(p.ListRisks())
-	o.Canary = apply.CanaryOptions{Metrics: quietNodes{}, ObservedAt: time.Now()}
-	return apply.NewRun(l.client, p, o).Execute(ctx)
+	o.Metrics, o.CanaryObservedAt = quietNodes{}, time.Now()
+	return apply.NewRun(l.client, p, o).Finish(ctx)
 }
 
 func (l canaryLab) poll(p *apply.Plan) {
 	l.t.Helper()
-	if err := l.execute(l.t.Context(), p, apply.RunOptions{Poll: true}); !errors.Is(err, context.DeadlineExceeded) || !l.isHeld() {
-		l.t.Fatalf("got %v, want a running canary", err)
+	if r := l.execute(l.t.Context(), p, apply.CommitOptions{Deadline: time.Now()}); r.Status != apply.Pending || !l.isHeld() {
+		l.t.Fatalf("got %v, want a running canary", r.Err)
 	}
 }
 
@@ -143,7 +146,8 @@ func (l canaryLab) ageHeartbeat() {
 		aged, err := object.FromTree(tree)
 		l.must(err)
 		aged, err = l.client.Update(l.t.Context(), aged)
-		return err == nil && apply.IsCanaryAbandoned(aged, time.Now())
+		_, isAbandoned := diagnose.DescribeCanary(aged, time.Now())
+		return err == nil && isAbandoned
 	})
 }
 
@@ -179,4 +183,9 @@ func (l canaryLab) await(what string, isDone func() bool) {
 			l.t.Fatal("timed out waiting for " + what)
 		}
 	}
+}
+
+func (l canaryLab) isAbandoned() bool {
+	_, isAbandoned := diagnose.DescribeCanary(l.readWeb(), time.Now())
+	return isAbandoned
 }

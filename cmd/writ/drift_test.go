@@ -28,7 +28,7 @@ func TestKubeRevertsAdditions(t *testing.T) {
 	sync := func() *apply.Plan {
 		p, err := apply.Compute(ctx, c, render.FromObjects([]object.Object{web}), apply.Options{Release: "app", Target: apply.Kube, RevertAdditions: true})
 		if err == nil {
-			_, err = apply.Apply(ctx, c, p, apply.CommitOptions{})
+			_, err = apply.Apply(ctx, c, p, apply.CommitOptions{NoWait: true})
 		}
 		if err != nil {
 			t.Fatal(err)

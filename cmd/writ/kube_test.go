@@ -53,6 +53,7 @@ func TestKubeScheduler(t *testing.T) {
 
 func runApplyScripts(t *testing.T, target, kubeconfig string) {
 	testServerBehaviours(t, kubeconfig)
+	testFirstApplyRequests(t, kubeconfig)
 	for _, dir := range []string{"testdata/apply", "testdata/kube"} {
 		testscript.Run(t, harness.ConfigureScripts(t, dir, map[string]string{"KUBECONFIG": kubeconfig, "TARGET": target, "CNPG": testenv.LocateInstalled("cloudnative-pg")}))
 	}

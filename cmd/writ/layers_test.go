@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -28,11 +29,14 @@ type group struct {
 }
 
 // libraries names the groups outside cmd that the packages of the command may import.
-const libraries = "lang stdlib model client storage control-plane server render document-rules apply nodeagent "
+const libraries = "lang stdlib model client storage control-plane server render document-rules records apply nodeagent "
+
+// rules names the groups that every part of apply may import.
+const rules = "lang model client render document-rules "
 
 // layers lists the groups from the bottom up. Changing a rule is a design decision, not a build fix.
 var layers = []group{
-	{name: "leaves", folders: "internal/capped internal/pathexpr internal/phrase internal/recent internal/shellword internal/spelling internal/atomicfile internal/diskspace internal/sleep"},
+	{name: "leaves", folders: "internal/capped internal/pathexpr internal/phrase internal/recent internal/shellword internal/spelling internal/atomicfile internal/diskspace internal/sleep internal/visible"},
 	{name: "test-environment", folders: "internal/testenv internal/hostcheck internal/gittest"},
 	{name: "examples", folders: "examples", isSeparated: true},
 	{name: "lang", folders: "lang internal/confine"},
@@ -53,10 +57,21 @@ var layers = []group{
 	{name: "server", folders: "cluster/server", mayImport: "model client controller-list storage control-plane"},
 
 	{name: "render", folders: "render internal/locate internal/watch", mayImport: "lang stdlib model"},
-	{name: "document-rules", mayImport: "lang model render", isPure: true, folders: "cmd/writ/internal/dev/isolate " + listFolders("apply", `
-		converge diagram secret internal/cutoff internal/display internal/facts internal/holding internal/hook
+	{name: "document-rules", mayImport: "lang model render", isPure: true, folders: "cmd/writ/internal/dev/isolate internal/diagram " + listFolders("apply", `
+		converge secret internal/manifest internal/cutoff internal/display internal/facts internal/holding internal/hook
 		internal/lower internal/need internal/promoperator internal/protect internal/risk internal/order internal/webhook internal/workload`)},
-	{name: "apply", folders: "apply", mayImport: "lang model client render document-rules"},
+	// The stages of an apply. Each sees the results of those before it, and only the last one writes.
+	{name: "records", folders: listFolders("apply/internal", "canary canaryplan custody record request wait warning") + " apply/git", mayImport: rules},
+	{name: "plan", folders: "apply/internal/plan", mayImport: rules + "records"},
+	{name: "state", folders: listFolders("apply/internal", "state history transact usage"), mayImport: rules + "records plan"},
+	{name: "desired", folders: "apply/internal/desired", mayImport: rules + "records plan state"},
+	{name: "change", folders: "apply/internal/change", mayImport: rules + "records plan state desired"},
+	{name: "schedule", folders: "apply/internal/order/schedule", mayImport: rules + "records plan state change"},
+	{name: "impact", folders: listFolders("apply/internal", "impact reach"), mayImport: rules + "records plan state change schedule"},
+	{name: "report", folders: "apply/internal/report", mayImport: rules + "records plan impact"},
+	{name: "run", folders: listFolders("apply/internal", "journal run"), mayImport: rules + "records plan state"},
+	{name: "apply", folders: "apply", mayImport: rules + "records plan state desired change schedule impact report run"},
+
 	{name: "nodeagent", folders: "nodeagent internal/stream", mayImport: "test-environment model client"},
 
 	{name: "base", folders: "cmd/writ/internal/base", mayImport: libraries},
@@ -267,4 +282,43 @@ func readImports(t *testing.T) map[string][]string {
 		return nil
 	}))
 	return imports
+}
+
+// TestApplyStaysDivided keeps the stages of apply from growing back into one package or one type.
+func TestApplyStaysDivided(t *testing.T) {
+	const maxRootFiles, maxMethods = 15, 60
+
+	for pkg := range readImports(t) {
+		if pkg != "apply" && !strings.HasPrefix(pkg, "apply/") {
+			continue
+		}
+
+		files, _ := filepath.Glob(filepath.Join("../..", pkg, "*.go")) // the pattern is valid
+		files = slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
+		if pkg == "apply" && len(files) > maxRootFiles {
+			t.Errorf("apply has %d source files, and the limit is %d; move a job into a package of its own", len(files), maxRootFiles)
+		}
+
+		for receiver, n := range countMethods(t, files) {
+			if n > maxMethods {
+				t.Errorf("%s.%s has %d methods, and the limit is %d; divide it by its jobs", pkg, receiver, n, maxMethods)
+			}
+		}
+	}
+}
+
+var methodDeclaration = regexp.MustCompile(`(?m)^func \((?:\w+ )?\*?(\w+)\) `)
+
+func countMethods(t *testing.T, files []string) map[string]int {
+	counts := map[string]int{}
+	for _, name := range files {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, match := range methodDeclaration.FindAllSubmatch(text, -1) {
+			counts[string(match[1])]++
+		}
+	}
+	return counts
 }

@@ -55,9 +55,32 @@ func (s *side) applyYAML(texts ...string) (*apply.Plan, error) {
 	}
 	plan, err := apply.Compute(s.t.Context(), s.client, render.FromObjects(docs), s.options)
 	if err == nil {
-		_, err = apply.Apply(s.t.Context(), s.client, plan, apply.CommitOptions{Accept: apply.NameRisks(plan.ListRisks())})
+		_, err = apply.Apply(s.t.Context(), s.client, plan, apply.CommitOptions{NoWait: true, Accept: apply.NameRisks(plan.ListRisks())})
 	}
 	return plan, err
+}
+
+// testFirstApplyRequests allows a dry run and a write for each object, and a tenth more for all else.
+func testFirstApplyRequests(t *testing.T, kubeconfig string) {
+	var docs []string
+	for i := range 60 {
+		docs = append(docs,
+			fmt.Sprintf(`{apiVersion: v1, kind: ConfigMap, metadata: {name: c%d, namespace: $NS}}`, i),
+			fmt.Sprintf(`{apiVersion: v1, kind: Service, metadata: {name: s%d, namespace: $NS}, spec: {clusterIP: None}}`, i))
+	}
+
+	requests := 0
+	s := newSide(t, kubeconfig, apply.Kube, "requests")
+	s.connectThrough(func(*http.Request) int {
+		requests++
+		return 0
+	})
+	_, err := s.applyYAML(docs...)
+	s.must(err)
+
+	if limit := len(docs) * 22 / 10; requests > limit {
+		t.Errorf("the apply of %d objects sent %d requests, and the limit is %d", len(docs), requests, limit)
+	}
 }
 
 func answerIf(condition bool, status int) int {

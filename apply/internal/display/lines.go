@@ -10,6 +10,8 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 	"sigs.k8s.io/yaml"
+
+	"github.com/writ-dev/writ/internal/visible"
 )
 
 const (
@@ -31,7 +33,7 @@ func DiffValues(old, new any) []string {
 	var out []string
 	addContext := func(lines []string) {
 		for _, line := range lines {
-			out = append(out, "  "+Truncate(Escape(strings.TrimSuffix(line, "\n")), longLine))
+			out = append(out, "  "+visible.Truncate(visible.Escape(strings.TrimSuffix(line, "\n")), longLine))
 		}
 	}
 	for _, hunk := range groupEdits(findEdits(a, b), 2*contextLines) {
@@ -84,11 +86,11 @@ func markLines(mark string, lines, others []string) []string {
 	similar := map[string]bool{}
 	for _, line := range others {
 		similar[stripWhitespace(line)] = true
-		similar[stripWhitespace(Escape(strings.TrimSuffix(line, "\n")))] = true
+		similar[stripWhitespace(visible.Escape(strings.TrimSuffix(line, "\n")))] = true
 	}
 	var out []string
 	for _, line := range lines {
-		text := Escape(strings.TrimSuffix(line, "\n"))
+		text := visible.Escape(strings.TrimSuffix(line, "\n"))
 		if similar[stripWhitespace(line)] || similar[stripWhitespace(text)] {
 			text = strconv.QuoteToASCII(line)
 		}

@@ -9,12 +9,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/visible"
 )
 
 const (
@@ -25,44 +25,16 @@ const (
 // MaxLine is the length at which size-limited output truncates a line.
 const MaxLine = 1000
 
-// Escape replaces invisible characters and terminal controls, except tabs, by
-// Go escape sequences.
-func Escape(s string) string {
-	var out strings.Builder
-	for _, r := range s {
-		if isInvisible(r) {
-			out.WriteString(strings.Trim(strconv.QuoteRuneToASCII(r), "'"))
-		} else {
-			out.WriteRune(r)
-		}
-	}
-	return out.String()
-}
-
-func isInvisible(r rune) bool {
-	return r != '\t' && !unicode.IsPrint(r) ||
-		r > unicode.MaxASCII && unicode.In(r, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point)
-}
-
-// Truncate shortens s to limit characters and says how many it omits.
-func Truncate(s string, limit int) string {
-	n := utf8.RuneCountInString(s)
-	if n <= limit {
-		return s
-	}
-	return fmt.Sprintf("%s… (%d more characters)", string([]rune(s)[:limit]), n-limit)
-}
-
 // FormatValue returns a decoded JSON value on one line of bounded length.
-func FormatValue(v any) string { return Truncate(formatWhole(v), maxInline) }
+func FormatValue(v any) string { return visible.Truncate(formatWhole(v), maxInline) }
 
 // formatWhole returns compact JSON, or a plain word without quotes.
 func formatWhole(v any) string {
-	needsQuotes := func(r rune) bool { return strings.ContainsRune(" \t\",`", r) || isInvisible(r) }
+	needsQuotes := func(r rune) bool { return strings.ContainsRune(" \t\",`", r) || visible.IsInvisible(r) }
 	if s, ok := v.(string); ok && s != "" && !strings.ContainsFunc(s, needsQuotes) {
 		return s
 	}
-	return Escape(encode(v))
+	return visible.Escape(encode(v))
 }
 
 func encode(v any) string {
@@ -125,7 +97,7 @@ func countCommonPrefix(a, b []rune) int {
 
 func formatExcerpts(text []rune, offsets []int) string {
 	if len(offsets) == 0 {
-		return Truncate(string(text), maxInline)
+		return visible.Truncate(string(text), maxInline)
 	}
 	slices.Sort(offsets)
 	var out strings.Builder

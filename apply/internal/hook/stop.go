@@ -54,7 +54,7 @@ type StopInput struct {
 }
 
 // Stop is a hook that is deleted, if it still exists, and whose pods are then waited for.
-// apply.RunningHook documents the fields.
+// plan.RunningHook documents the fields.
 type Stop struct {
 	Key      object.Key
 	UID      string

@@ -218,7 +218,11 @@ func (g gapFinder) findLostRequests(n *node) {
 	delaysStop := func(c corev1.Container) bool { return c.Lifecycle != nil && c.Lifecycle.PreStop != nil }
 	stopsAtOnce := func(v *version) bool { return v.isReady && !slices.ContainsFunc(v.spec.Containers, delaysStop) }
 	if g.IsKubernetes && slices.ContainsFunc(n.running, stopsAtOnce) {
-		g.interrupt(n, ReasonNoDrain, "its old pods may get requests after they have stopped, because they have no preStop hook", "add a preStop sleep, which helps from the next rollout on")
+		hint := "add a preStop sleep, which helps from the next rollout on"
+		if slices.ContainsFunc(n.next.spec.Containers, delaysStop) {
+			hint = "apply in a maintenance window; the new pods have the hook, so this happens once"
+		}
+		g.interrupt(n, ReasonNoDrain, "its old pods may get requests after they have stopped, because they have no preStop hook", hint)
 	}
 }
 

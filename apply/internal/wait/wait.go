@@ -14,15 +14,32 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// Goal is the state that is waited for. apply.Goal documents the fields that they share.
+// Goal is the state that is waited for.
 type Goal struct {
-	Done, Gone, Expiring  []object.Key
-	GoneUIDs              map[object.Key]string
-	Since                 uint64
-	NotBefore             time.Time
+	// Done lists the objects that must be ready or complete, and Gone those that must
+	// no longer exist.
+	Done, Gone []object.Key
+	// GoneUIDs identifies objects in Gone. Such an object is also gone if a new one has
+	// taken its name.
+	GoneUIDs map[object.Key]string
+	// Since is the cluster revision up to which Events belong to earlier runs. Such an
+	// Event is reported if its message is still in its object's status. Otherwise it is
+	// dropped if it is about a pod, whose status has the current cause, and is reported
+	// after a delay if not, since it may be the only explanation.
+	Since uint64
+	// NotBefore drops existing Events that last occurred before this time. It is for
+	// Kubernetes, where Events may be stored with a separate revision sequence.
+	NotBefore time.Time
+	// Expiring lists the Jobs in Done that have a TTL. One that is removed before its
+	// result is seen has failed.
+	Expiring []object.Key
+	// NeedsCurrentInstances reports a Dependency as stuck if its instance is outdated.
 	NeedsCurrentInstances bool
-	Approvals             []api.MissingApproval
-	Settle                time.Duration
+	// Approvals lists the approvals without which an Offer in Done is stuck.
+	Approvals []api.MissingApproval
+	// Settle is how long a container without a probe must have run to count as ready,
+	// unless its workload has [api.AnnotationSettle].
+	Settle time.Duration
 
 	// Spreading lists the Dependencies in Done that also wait for their nodes, for
 	// NodePatience or until Deadline.

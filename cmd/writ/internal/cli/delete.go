@@ -79,6 +79,7 @@ The keep annotations are:
 	f := cmd.Flags()
 	f.StringVar(&claim, "claim", "", "delete this unused claim and its data, instead of a release")
 	registerAcceptFlag(cmd, &o.Accept)
+	registerDetailsFlag(cmd, &o.Options)
 	a.namespaceFlag(cmd, &o.Namespace)
 	f.BoolVar(&o.Orphan, "orphan", false, "orphan the objects and delete only the release record")
 	f.BoolVar(&o.SkipHooks, "no-hooks", false, "do not run pre-delete and post-delete hooks")

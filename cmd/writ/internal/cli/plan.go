@@ -122,6 +122,11 @@ func registerPlanFlags(cmd *cobra.Command, o *apply.Options) {
 	f.IntVar(&o.KeepRevisions, "keep-revisions", 10, "number of revisions to keep in the history")
 	f.BoolVar(&o.Orphan, "orphan", false, "orphan objects removed from the configuration instead of pruning them")
 	f.BoolVar(&o.Defaulted, "drift", false, "also show defaulted fields of live objects")
+	registerDetailsFlag(cmd, o)
+}
+
+func registerDetailsFlag(cmd *cobra.Command, o *apply.Options) {
+	cmd.Flags().BoolVar(&o.Details, "details", false, "also show what Writ generates, all pods that start or stop, and every step that writes")
 }
 
 func registerRevokeFlag(cmd *cobra.Command, o *apply.Options) {

@@ -18,6 +18,7 @@ import (
 	"github.com/writ-dev/writ/apply/git"
 	"github.com/writ-dev/writ/apply/gitsync"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
@@ -25,6 +26,7 @@ import (
 	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/project"
 )
 
@@ -40,14 +42,19 @@ type Change struct {
 	answered []string
 
 	// The rest is set by Commit.
-	run     *apply.Run
-	options Options
+	run    *apply.Run
+	result *apply.Result
+	// running is Plan, or the plan of its rollback.
+	running *apply.Plan
+	// generated has the objects of running that no user wrote.
+	generated map[object.Key]bool
+	options   Options
 	// announces says that the commit and the success are printed.
 	announces bool
-	isBlocked bool
-	shown     *progress
-	rollback  *apply.RollbackError
-	crashes   *crashPrinter
+
+	shown *progress
+
+	crashes *crashPrinter
 	// crashNamespaces are the namespaces in which the change has pods.
 	crashNamespaces []string
 }
@@ -56,6 +63,13 @@ type Change struct {
 func (f Connector) Prepare(ctx context.Context, p *project.Project, saved *apply.Plan, o apply.Options) (c *Change, err error) {
 	if saved != nil && o.RevokeNow && !saved.RevokesNow {
 		return nil, terminal.UsageError("a saved plan is applied as it was made; plan again with --revoke-now")
+	}
+
+	if saved != nil {
+		saved.ShowsDetails = o.Details
+		if saved.Target == apply.Kube {
+			f.DefaultTarget = check.Kubernetes
+		}
 	}
 
 	began := time.Now()
@@ -84,7 +98,7 @@ func (f Connector) Prepare(ctx context.Context, p *project.Project, saved *apply
 		c.bundle, err = c.restoreBundle(ctx, p, *e, saved)
 	case saved.Target == c.kind:
 	case saved.Target == apply.Kube:
-		err = terminal.UsageError("the plan is for a Kubernetes cluster; apply it with --target kube")
+		err = terminal.UsageError("the plan is for a Kubernetes cluster, but the target is writ; choose its environment, or leave out --target")
 	default:
 		err = terminal.UsageError("the plan is for a Writ cluster; apply it without --target kube")
 	}
@@ -286,7 +300,7 @@ func (c *Cluster) DeleteRelease(ctx context.Context, o Options) error {
 	if err := change.Finish(ctx); err != nil {
 		return err
 	}
-	if kept := change.run.Unpruned; len(kept) > 0 {
+	if kept := change.result.Unpruned; len(kept) > 0 {
 		return fmt.Errorf("release %s/%s is not removed: %s is not deleted: %s", o.Namespace, o.Release, kept[0].Key, kept[0].Status.Message)
 	}
 	// The record is deleted last, so that an interrupted deletion can resume.

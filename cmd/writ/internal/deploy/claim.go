@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
@@ -19,7 +19,7 @@ func (c *Cluster) DeleteClaim(ctx context.Context, name string, o Options) error
 		return fmt.Errorf("read %s: %w", k, err)
 	}
 
-	unused, err := apply.ListUnusedClaims(ctx, c, o.Namespace)
+	unused, err := diagnose.ListUnusedClaims(ctx, c, o.Namespace)
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
@@ -65,7 +66,7 @@ func (p *crashPrinter) skipHistory(ctx context.Context, namespace string, change
 		}
 
 		for _, s := range listStatuses(pod) {
-			if exit := apply.FindCrash(pod, s); exit != nil && (s.Ready || podstate.Ended(pod)) {
+			if exit := diagnose.FindCrash(pod, s); exit != nil && (s.Ready || podstate.Ended(pod)) {
 				p.handled[identifyRun(pod, s, exit)] = true
 			}
 		}
@@ -82,7 +83,7 @@ func (p *crashPrinter) printNew(ctx context.Context, pod *corev1.Pod) (workload 
 		return workload, nil
 	}
 	for _, s := range listStatuses(pod) {
-		exit := apply.FindCrash(pod, s)
+		exit := diagnose.FindCrash(pod, s)
 		if exit == nil || p.handled[identifyRun(pod, s, exit)] || podstate.IsEndedByNode(exit) || isAboutToRestart(pod, s) {
 			continue
 		}
@@ -126,7 +127,7 @@ func (p *crashPrinter) printFailing(ctx context.Context, pending []apply.Progres
 		pods, _ := inspect.ListPods(ctx, p.cluster.Direct, namespace) // the wait reports what it cannot read
 		for _, pod := range pods {
 			for _, s := range listStatuses(pod) {
-				if exit := apply.FindCrash(pod, s); exit == nil || s.Ready || podstate.IsEndedByNode(exit) {
+				if exit := diagnose.FindCrash(pod, s); exit == nil || s.Ready || podstate.IsEndedByNode(exit) {
 					continue
 				}
 
@@ -140,14 +141,14 @@ func (p *crashPrinter) printFailing(ctx context.Context, pending []apply.Progres
 }
 
 func (p *crashPrinter) printOnce(ctx context.Context, workload object.Key, pod *corev1.Pod, s corev1.ContainerStatus) {
-	log := apply.ReadCrashLog(ctx, p.cluster.Direct, pod, s)
+	log := diagnose.ReadCrashLog(ctx, p.cluster.Direct, pod, s)
 	if ctx.Err() != nil {
 		return
 	}
 
 	ending := strings.Join(log.Lines[max(len(log.Lines)-identifyingLines, 0):], "\n")
 	ending = varyingWords.ReplaceAllString(strings.ReplaceAll(ending, pod.Name, ""), "")
-	id := fmt.Sprintln(workload, s.Name, apply.FindCrash(pod, s).ExitCode, ending)
+	id := fmt.Sprintln(workload, s.Name, diagnose.FindCrash(pod, s).ExitCode, ending)
 	if p.printed[id] {
 		return
 	}
@@ -156,7 +157,7 @@ func (p *crashPrinter) printOnce(ctx context.Context, workload object.Key, pod *
 	var text strings.Builder
 	label := terminal.Paint(p.cluster.ui.ErrColor, terminal.Red, fmt.Sprintf("%-9s", "crashed"))
 	fmt.Fprintf(&text, "%s %s/%s\n", label, workload.Kind, workload.Name)
-	log.Lines = log.FormatLines("writ logs " + apply.FormatCrashArguments(pod, s) + p.cluster.contextFlag + p.cluster.FormatTargetFlag())
+	log.Lines = log.FormatLines("writ logs " + diagnose.FormatCrashArguments(pod, s) + p.cluster.contextFlag + p.cluster.FormatTargetFlag())
 	writeLog(&text, log.LogTail)
 	p.print(text.String())
 }
@@ -177,7 +178,7 @@ func isAboutToRestart(pod *corev1.Pod, s corev1.ContainerStatus) bool {
 
 // printCanaryLogs prints recent logs of a failed canary's new pods, the unhealthy ones first.
 func (c *Change) printCanaryLogs(ctx context.Context, deployment object.Key) {
-	tails, err := apply.ReadCanaryLogs(ctx, c.Direct, c.Direct, deployment)
+	tails, err := diagnose.ReadCanaryLogs(ctx, c.Direct, c.Direct, deployment)
 	if err != nil {
 		c.ui.Step("warning", "the logs of the new pods cannot be read: %v", err)
 	}
@@ -189,7 +190,7 @@ func (c *Change) printCanaryLogs(ctx context.Context, deployment object.Key) {
 	c.shown.printAbove(text.String())
 }
 
-func writeLog(w io.Writer, log apply.LogTail) {
+func writeLog(w io.Writer, log diagnose.LogTail) {
 	fmt.Fprintf(w, "  %s\n", terminal.Sanitize(log.Title))
 	for _, line := range log.Lines {
 		fmt.Fprintf(w, "    %s\n", inspect.CleanLogLine([]byte(line)))

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
@@ -37,8 +38,8 @@ func (c *Change) prepareCrashPrinter(ctx context.Context) {
 			changed[o.Key] = o.Action != apply.Unchanged
 		}
 	}
-	for _, stage := range c.Plan.Stages {
-		for _, hook := range stage.Hooks {
+	for _, step := range c.Plan.Steps {
+		for _, hook := range step.Hooks {
 			if isAlwaysListed(hook.Key) {
 				c.addCrashSource(hook.Key)
 				changed[hook.Key] = true // it replaces its last run
@@ -46,10 +47,11 @@ func (c *Change) prepareCrashPrinter(ctx context.Context) {
 		}
 	}
 
-	if !c.options.NoWait || len(c.Plan.Stages) > 0 {
-		for _, namespace := range c.crashNamespaces {
-			c.crashes.skipHistory(ctx, namespace, changed)
-		}
+	if c.options.NoWait && !c.Plan.IsStaged() {
+		c.crashNamespaces = nil // the apply ends before a pod starts
+	}
+	for _, namespace := range c.crashNamespaces {
+		c.crashes.skipHistory(ctx, namespace, changed)
 	}
 }
 
@@ -148,7 +150,7 @@ func (l *crashLoops) observe(pod *corev1.Pod, isGone bool, now time.Time) {
 		l.lastStarting = now
 	}
 
-	hasCrashed := slices.ContainsFunc(listStatuses(pod), func(s corev1.ContainerStatus) bool { return apply.FindCrash(pod, s) != nil })
+	hasCrashed := slices.ContainsFunc(listStatuses(pod), func(s corev1.ContainerStatus) bool { return diagnose.FindCrash(pod, s) != nil })
 	if isGone || hasCrashed || podstate.Ended(pod) || podstate.IsReady(pod) {
 		delete(l.starting, pod.UID)
 	} else {

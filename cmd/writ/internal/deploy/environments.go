@@ -63,7 +63,7 @@ func (f Connector) ApplyEnvironments(ctx context.Context, p *project.Project, o 
 			var change *Change
 			out.Status = statusNotApplied
 			if change, err = f.prepareEnvironment(ctx, p, name, o); err == nil {
-				out, err = change.applyOrRollBack(ctx, o)
+				out, err = change.confirmAndRun(ctx, o)
 				change.Close()
 			}
 			out.setError(err)

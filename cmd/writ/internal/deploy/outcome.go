@@ -3,11 +3,9 @@ package deploy
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/writ-dev/writ/apply"
-	"github.com/writ-dev/writ/lang/diag"
 )
 
 // status says how far an environment got. The help of writ plan explains the values.
@@ -61,13 +59,24 @@ func (out *outcome) describe() string {
 	return cmp.Or(cause, out.Cluster, "not applied, because an earlier environment failed")
 }
 
-// classifyCommitError says what a failed commit has left in the cluster.
-func classifyCommitError(p *apply.Plan, err error) status {
-	switch {
-	case slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool { return d.Code == "UNKNOWN" }):
-		return statusUnknown
-	case p.IsPartial(err):
-		return statusPartial
+// setResult says how far an apply has got.
+func (out *outcome) setResult(r *apply.Result) {
+	out.Revision, out.ReleaseRevision = r.Revision, r.Current
+
+	switch back := r.Rollback; {
+	case back.HasSucceeded():
+		out.Status, out.RolledBackTo = statusRolledBack, back.Revision
+	case back != nil && back.Revision > 0:
+		out.Status = statusRollbackFailed
+	case r.Status == apply.Succeeded && isUnchanged(out.Plan):
+		out.Status = statusUnchanged
+	case r.Status == apply.Succeeded:
+		out.Status = statusApplied
+	case r.IsCommitted:
+		out.Status = statusUnhealthy
+	case r.Status == apply.Unknown:
+		out.Status = statusUnknown
+	case r.IsPartial:
+		out.Status = statusPartial
 	}
-	return statusNotApplied
 }

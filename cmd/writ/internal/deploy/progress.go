@@ -27,6 +27,8 @@ type progress struct {
 	// printed has the identities of the status lines and warnings so far.
 	printed  map[string]bool
 	warnings int
+	// done has the objects that an earlier list of this plan has shown as ready.
+	done map[object.Key]converge.Status
 }
 
 // digits vary between the reports of one cause, as in addresses and restart counts.
@@ -40,7 +42,7 @@ func (p *progress) isNew(k object.Key, text string) bool {
 }
 
 func newProgress(ui *terminal.Printer) *progress {
-	return &progress{Printer: ui, state: map[object.Key]converge.Status{}, printed: map[string]bool{}}
+	return &progress{Printer: ui, state: map[object.Key]converge.Status{}, printed: map[string]bool{}, done: map[object.Key]converge.Status{}}
 }
 
 // isAlwaysListed reports whether an object is shown even if it is ready at once.
@@ -52,6 +54,12 @@ func isAlwaysListed(k object.Key) bool {
 func (p *progress) reset() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
+	for k, s := range p.state {
+		if s.State == converge.Done {
+			p.done[k] = s
+		}
+	}
 
 	p.order = nil
 	p.drawn = 0
@@ -69,6 +77,9 @@ func (p *progress) update(change apply.Progress) {
 		return
 	}
 	old, known := p.state[change.Key]
+	if !known && p.done[change.Key] == change.Status {
+		return
+	}
 	if !known && change.Status.State == converge.Done && change.Status.Reason == "" && !isAlwaysListed(change.Key) {
 		return
 	}

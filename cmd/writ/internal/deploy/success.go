@@ -7,10 +7,10 @@ import (
 
 // Revision returns the revision that 'writ history' shows for the change. It follows Commit.
 func (c *Change) Revision() int64 {
-	if c.run == nil {
+	if c.result == nil {
 		return 0
 	}
-	return c.run.Revision()
+	return c.result.Current
 }
 
 // printSuccess prints the last line of an apply that has passed all its stages.
@@ -24,7 +24,7 @@ func (c *Change) printSuccess() {
 }
 
 func (c *Change) describeReadiness() string {
-	switch r := c.run; {
+	switch r := c.result; {
 	case r.Lag != nil:
 		return "ready, but not on every node,"
 	case len(r.Unconfirmed) > 0:

@@ -59,7 +59,7 @@ func (j *trafficJudge) noteVersion(p changes.Project) {
 	j.consent = j.history.JudgeConsent(func(*changes.App) bool { return false }) // the rows show what a failed apply has reached
 	j.hasConsented = false
 	if j.history.HasRestart() {
-		j.unavoidable[apply.InterruptionRestart] = true
+		j.unavoidable["Restart"] = true
 	}
 
 	for _, app := range p.Apps {
@@ -69,13 +69,13 @@ func (j *trafficJudge) noteVersion(p changes.Project) {
 
 		j.known[app.ID] = true
 		if app.IsRecreated {
-			j.unavoidable[apply.InterruptionNoOverlap] = true
+			j.unavoidable["NoOverlap"] = true
 		}
 		if app.HasNumericTarget || app.HasDroppedPort {
-			j.unavoidable[apply.InterruptionTargetPort] = true
+			j.unavoidable["TargetPort"] = true
 		}
 		if app.Selector != app.Name && app.IsRecreated {
-			j.unavoidable[apply.InterruptionReplaced] = true
+			j.unavoidable["Replaced"] = true
 		}
 	}
 
@@ -88,7 +88,7 @@ func (j *trafficJudge) noteVersion(p changes.Project) {
 
 func (j *trafficJudge) checkPlan(plan *apply.Plan) {
 	if plan.Target == apply.Writ && j.history.RedirectsDependency() {
-		j.unavoidable[apply.InterruptionRevoked] = true
+		j.unavoidable["Revoked"] = true
 	}
 
 	// Only a rollback may interrupt without consent.
@@ -183,7 +183,7 @@ func TestTrafficJudge(t *testing.T) {
 	start := time.Now()
 	plain := changes.Project{Apps: []changes.App{{ID: 1}}}
 	recreated := changes.Project{Apps: []changes.App{{ID: 1, IsRecreated: true}}}
-	interrupting := &apply.Plan{ProtectsAvailability: true, Interruptions: []apply.Interruption{{Reason: apply.InterruptionNoOverlap}}}
+	interrupting := &apply.Plan{ProtectsAvailability: true, Interruptions: []apply.Interruption{{Reason: "NoOverlap"}}}
 	failed := []trafficCall{{From: "1", Start: start, Error: "refused"}}
 
 	useInstance := func(j *trafficJudge, id int) {

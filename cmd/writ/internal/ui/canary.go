@@ -2,8 +2,9 @@ package ui
 
 import (
 	"context"
+	"time"
 
-	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/cluster/api"
 )
 
@@ -14,7 +15,7 @@ func (s *server) readCanary(ctx context.Context, r request) (view, error) {
 	if err != nil {
 		return v, err
 	}
-	if state := apply.DescribeCanary(live); state != "" {
+	if state, _ := diagnose.DescribeCanary(live, time.Now()); state != "" {
 		v.addRow(cell{Text: "Held at", Class: "dim"}, cell{Text: state, Detail: "It advances only while an apply or sync is running.", Class: toneWarning})
 	}
 	k, _, err := s.findRelease(ctx, r.Key)
@@ -42,7 +43,7 @@ func (s *server) hasHeldDeployment(ctx context.Context, r *api.Release) bool {
 			continue
 		}
 		live, err := s.Client.Get(ctx, api.Deployment.Key(item.Namespace, item.Name))
-		if err == nil && apply.DescribeCanary(live) != "" {
+		if state, _ := diagnose.DescribeCanary(live, time.Now()); err == nil && state != "" {
 			return true
 		}
 	}

@@ -9,8 +9,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
@@ -72,7 +72,7 @@ func (s *server) readFailure(ctx context.Context, r request) (v view, _ error) {
 			return v, err
 		}
 
-		for _, crash := range apply.ReadCrashLogs(ctx, s.Direct, pod) {
+		for _, crash := range diagnose.ReadCrashLogs(ctx, s.Direct, pod) {
 			v.addRow(cell{Text: crash.Title, Class: "dim"})
 			for _, line := range crash.Lines {
 				v.addRow(cell{Text: formatLine([]byte(line))})

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 )
@@ -103,7 +103,7 @@ func (i *Installation) detectMonitoring(ctx context.Context, c api.Client) (warn
 
 	m.detected = monitorLabels{}
 	for _, kind := range monitorKinds {
-		m.detected[kind], err = apply.FindMonitorLabels(ctx, c, kind, i.Namespace)
+		m.detected[kind], err = diagnose.FindMonitorLabels(ctx, c, kind, i.Namespace)
 		if err != nil {
 			return "", fmt.Errorf("%w; pass --prometheus-label, or --monitoring off", err)
 		}

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/apply/gitsync"
 	"github.com/writ-dev/writ/apply/kube"
 	"github.com/writ-dev/writ/cluster/api"
@@ -45,7 +46,7 @@ func AddToServer(o *server.Options, allowFile bool, r Restrictions) error {
 // AddCanarySweeper makes a server end or report abandoned canaries, whether or not it syncs.
 func AddCanarySweeper(o *server.Options) {
 	o.Loops = append(o.Loops, apply.NewCanarySweeper)
-	o.Monitoring.InspectCanary = apply.InspectCanary
+	o.Monitoring.InspectCanary = diagnose.DescribeCanary
 }
 
 // loopback connects a server to its own API, where requests are authorized and

@@ -15,9 +15,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 
+	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/gitsync"
+	"github.com/writ-dev/writ/apply/kube"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
 	"github.com/writ-dev/writ/lang/diag"
@@ -301,6 +304,20 @@ func followSource(ctx context.Context, c *client.Client, namespace, name string)
 	}
 }
 
+// listUnpruned returns what a release, given as "namespace/name", has yet to delete.
+func listUnpruned(ctx context.Context, c *client.Client, release string) ([]object.Key, error) {
+	namespace, name, _ := strings.Cut(release, "/")
+	target, err := detectTarget(ctx, c)
+	if err != nil || name == "" {
+		return nil, err
+	}
+
+	if target == apply.Kube {
+		return apply.ListUnpruned(ctx, &kube.Cluster{Client: c}, namespace, name)
+	}
+	return apply.ListUnpruned(ctx, c, namespace, name)
+}
+
 // PrintStatus prints the status of a Source as text.
 func PrintStatus(ctx context.Context, ui *terminal.Printer, c *client.Client, s *api.Source) {
 	line := func(name, format string, args ...any) {
@@ -374,7 +391,11 @@ func PrintStatus(ctx context.Context, ui *terminal.Printer, c *client.Client, s 
 		}
 	}
 	if r := s.Status.Rollout; r != nil {
-		for _, k := range r.Pruning {
+		unpruned, err := listUnpruned(ctx, c, r.Release)
+		if err != nil {
+			line("pruning", "unknown: %v", err)
+		}
+		for _, k := range unpruned {
 			line("pruning", "%s, once the release is ready", k)
 		}
 	}

@@ -333,7 +333,7 @@ func (s *session) deliverAndCommit(ctx context.Context, c *copies.Copy, change *
 		return err
 	}
 
-	if len(change.Plan.Stages) > 0 {
+	if change.Plan.IsStaged() {
 		var stop func()
 		ctx, stop = s.InterruptOnSave(ctx)
 		defer stop()

@@ -171,7 +171,7 @@ func isAutomatic(o object.Object) bool {
 func (c *Copy) reserveNames(ctx context.Context, m *Mark, p *apply.Plan) error {
 	c.expected = holdings{}
 	kinds := holdings{}
-	for _, k := range slices.Concat(p.Keys(), p.Provisioned) {
+	for _, k := range slices.Concat(p.Keys(), p.ListAwaited()) {
 		c.expected[k] = ""
 	}
 	for _, closure := range p.Closures {

@@ -3,7 +3,6 @@ package localcluster
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -84,8 +83,7 @@ func commitWithoutPods(ctx context.Context, ui *terminal.Printer, change *deploy
 	}
 
 	ui.Step("applied", "revision %d, but no pod runs", change.Revision())
-	defersDeletions := slices.ContainsFunc(change.Plan.Objects, func(o apply.ObjectPlan) bool { return o.Deferred })
-	if defersDeletions || len(change.Plan.ListHooks(apply.PhasePost)) > 0 {
+	if len(change.Plan.ListDeferred()) > 0 || len(change.Plan.ListHooks(apply.PhasePost)) > 0 {
 		ui.Step("blocked", "post-apply hooks and deferred deletions wait for running pods")
 	}
 	return nil

@@ -280,7 +280,7 @@ func (w *watcher) commitEnvironment(ctx context.Context, p *project.Project, e p
 		return nil, commitWithoutPods(ctx, ui, change, options)
 	}
 
-	if len(change.Plan.Stages) > 0 {
+	if change.Plan.IsStaged() {
 		var stop func()
 		ctx, stop = w.InterruptOnSave(ctx)
 		defer stop()

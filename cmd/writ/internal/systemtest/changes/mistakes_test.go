@@ -16,12 +16,13 @@ import (
 type mistake struct{ name, file, right, wrong string }
 
 var mistakes = []mistake{
-	{"a consumer does not wait for its provider", "order/order.go", "g.orderRollouts()", "for _, n := range g.nodes { g.attachToWorkload(n) }"},
-	{"a Service switches before its new pods are ready", "order/switch.go", "g.delaySwitch(s, served)", ""},
-	{"old pods lose their access with the commit", "order/narrow.go", "g.keepAccess(c)", ""},
-	{"old pods lose the port that they call", "order/narrow.go", "g.keepPort(s, port)", ""},
-	{"a pod has ended once its grace period is over", "../step_drain.go", "podstate.IsOverdue(pod, time.Now())", "podstate.IsOverdue(pod, time.Now().Add(time.Minute))"},
+	{"a consumer does not wait for its provider", "order/order.go", "result.Successors = orderRollouts(g)", "for _, n := range g.nodes { rollout{graph: g, node: n}.attachToWorkload() }"},
+	{"a Service switches before its new pods are ready", "order/switch.go", "\ts.delaySwitch()", ""},
+	{"old pods lose their access with the commit", "order/narrow.go", "\tk.keepAccess(c)", ""},
+	{"old pods lose the port that they call", "order/narrow.go", "k.keepPort(s, port)", ""},
+	{"a pod has ended once its grace period is over", "run/drain.go", "podstate.IsOverdue(pod, time.Now())", "podstate.IsOverdue(pod, time.Now().Add(time.Minute))"},
 	{"a hook starts before its needs are met", "order/hook.go", "p.addNeeds(h)", "_ = h"},
+	{"old pods lose what they use with the commit", "order/schedule/need.go", "l.deletions.postpone(items[d.Key], whenReady)", ""},
 	{"a consumer moves to other data without consent", "custody/custody.go", "len(d.Successors) > 0 || isAbandoned", "isAbandoned"},
 	{"a renamed consumer needs consent to keep its data", "custody/matching.go", "s.Store.id != store.id", "(s.Store.id != store.id || s.consumer != use.consumer)"},
 }

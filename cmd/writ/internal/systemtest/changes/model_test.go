@@ -2,6 +2,7 @@ package changes
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -218,8 +219,8 @@ func (s *session) runCommit(ctx context.Context, next Commit) {
 		return
 	}
 
-	if commit.KillAfter > 0 {
-		_ = s.deploy(ctx, &mortalClient{Client: s.client, writesLeft: commit.KillAfter}, commit) // it succeeds if it needs fewer writes
+	if commit.KillAfter > 0 || commit.InterruptAfter > 0 {
+		s.deployUntilStopped(ctx, commit)
 		time.Sleep(s.chooseDelay(20 * time.Second))
 		if commit.IsAbandoned {
 			return
@@ -246,6 +247,49 @@ func (s *session) runCommit(ctx context.Context, next Commit) {
 	}
 }
 
+// deployUntilStopped runs an apply that is killed or interrupted. It succeeds if it needs fewer writes.
+func (s *session) deployUntilStopped(ctx context.Context, commit *attempt) {
+	if commit.KillAfter > 0 {
+		_ = s.deploy(ctx, &mortalClient{Client: s.client, writesLeft: commit.KillAfter}, commit)
+		return
+	}
+
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	// Unlike a killed client, an interrupted one still cleans up.
+	delay := max(0, s.chooseDelay(40*time.Second)-10*time.Second)
+	c := &interruptedClient{Client: s.client, writesLeft: commit.InterruptAfter, interrupt: func() {
+		if delay == 0 {
+			cancel()
+		} else {
+			time.AfterFunc(delay, cancel)
+		}
+	}}
+	_ = s.deploy(ctx, c, commit)
+}
+
+// interruptedClient calls interrupt after some writes. Like a real client, it then sends no request with that context.
+type interruptedClient struct {
+	api.Client
+	writesLeft int
+	interrupt  func()
+}
+
+func (c *interruptedClient) Transact(ctx context.Context, t api.Transaction) (*api.TransactionResult, error) {
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+
+	result, err := c.Client.Transact(ctx, t)
+	if !t.DryRun {
+		if c.writesLeft--; c.writesLeft == 0 {
+			c.interrupt()
+		}
+	}
+	return result, err
+}
+
 // startRival returns some time after an apply has begun, and leaves it running.
 func (s *session) startRival(ctx context.Context, commit *attempt) {
 	s.rivals.Go(func() {
@@ -269,12 +313,32 @@ func (s *session) deploy(ctx context.Context, c api.Client, commit *attempt) err
 		err := s.applyOnce(ctx, c, commit, polls)
 		fmt.Fprintf(&s.log, "--- result: %v\n", err)
 
-		isPending := polls && errors.Is(err, context.DeadlineExceeded)
-		if (!isPending && !asksForNewPlan(err) && !s.isStoppedByRotation(err)) || time.Now().After(deadline) {
+		isPending := polls && findResult(err).Status == apply.Pending
+		if (!isPending && !asksForNewPlan(err) && !s.isStoppedByRotation(err)) || time.Now().After(deadline) || ctx.Err() != nil {
 			return err
 		}
 		time.Sleep(pause)
 	}
+}
+
+// stop is the error of an apply, with its result.
+type stop struct{ *apply.Result }
+
+func (s stop) Error() string { return s.Err.Error() }
+func (s stop) Unwrap() error { return s.Err }
+
+func execute(ctx context.Context, c api.Client, plan *apply.Plan, o apply.CommitOptions) error {
+	result, err := apply.Apply(ctx, c, plan, o)
+	if err != nil {
+		return stop{result}
+	}
+	return nil
+}
+
+// findResult returns the zero Result unless err is from execute.
+func findResult(err error) *apply.Result {
+	s, _ := errors.AsType[stop](err)
+	return cmp.Or(s.Result, new(apply.Result))
 }
 
 // asksForNewPlan reports whether an apply has stopped because of another one, and tells its user to repeat it.
@@ -283,20 +347,18 @@ func asksForNewPlan(err error) bool {
 		return false
 	}
 
-	_, isStale := errors.AsType[*apply.StaleError](err)
-	_, isSuperseded := errors.AsType[*apply.SupersededError](err)
-	return isStale || isSuperseded || strings.Contains(err.Error(), "since the plan was made") || strings.Contains(err.Error(), " being deleted")
+	status := findResult(err).Status
+	return status == apply.Stale || status == apply.Superseded || strings.Contains(err.Error(), " being deleted")
 }
 
 // isStoppedByRotation reports whether the restart for an earlier apply's rotation has stopped a canary,
 // whose error then tells the user to apply again.
 func (s *session) isStoppedByRotation(err error) bool {
-	canary, isCanary := errors.AsType[*apply.CanaryError](err)
-	return isCanary && s.hasUnawaitedRotation && strings.Contains(canary.Failure, "the pod template was changed")
+	return s.hasUnawaitedRotation && strings.Contains(findResult(err).CanaryFailure, "the pod template was changed")
 }
 
 func (s *session) applyOnce(ctx context.Context, c api.Client, commit *attempt, polls bool) error {
-	options := apply.Options{Release: commit.Project.FormatRelease(), Adopt: commit.adopts, Target: s.target, Poll: polls, TrustHistory: true}
+	options := apply.Options{Release: commit.Project.FormatRelease(), Adopt: commit.adopts, Target: s.target, IsSynced: polls, TrustHistory: true}
 
 	// Sync has a driver of its own for canaries, and a canary cannot move to other data.
 	options.SkipCanaries = polls || commit.consent != ConsentUnneeded
@@ -320,7 +382,11 @@ func (s *session) applyOnce(ctx context.Context, c api.Client, commit *attempt, 
 	}
 	s.noteInterruptions(plan)
 
-	runOptions := apply.RunOptions{Timeout: applyTimeout, Poll: polls, Canary: apply.CanaryOptions{Metrics: silentMetrics{}}}
+	runOptions := apply.CommitOptions{Timeout: applyTimeout, Metrics: silentMetrics{}}
+	if polls {
+		runOptions.Deadline = time.Now()
+	}
+
 	risks := plan.ListOpenRisks(nil)
 	for _, risk := range risks {
 		runOptions.Accept = slices.DeleteFunc(apply.NameRisks(risks), func(name string) bool { return name == risk.Name })
@@ -332,7 +398,7 @@ func (s *session) applyOnce(ctx context.Context, c api.Client, commit *attempt, 
 
 	runOptions.Accept = apply.NameRisks(risks)
 	s.withJudge(func(j *judge) { j.accepted = append(j.accepted, runOptions.Accept...) })
-	return apply.NewRun(c, plan, runOptions).Execute(ctx)
+	return execute(ctx, c, plan, runOptions)
 }
 
 // judgeDataRisks requires that an apply asks for consent if and only if data is at risk.
@@ -351,9 +417,9 @@ func (s *session) judgeDataRisks(commit *attempt, risks []apply.Risk) {
 
 // requireRefusal runs a plan without the consent to one risk. It returns the error of a plan that
 // is out of date.
-func (s *session) requireRefusal(ctx context.Context, plan *apply.Plan, options apply.RunOptions) error {
+func (s *session) requireRefusal(ctx context.Context, plan *apply.Plan, options apply.CommitOptions) error {
 	c := &mortalClient{Client: s.client, writesLeft: 1}
-	err := apply.NewRun(c, plan, options).Execute(ctx)
+	err := execute(ctx, c, plan, options)
 	if asksForNewPlan(err) {
 		return err
 	}
@@ -385,10 +451,10 @@ func (s *session) noteInterruptions(plan *apply.Plan) {
 // noteSettings adds the interruptions that a version allows.
 func (s *session) noteSettings(commit Commit, history History) {
 	if history.HasRestart() {
-		s.unavoidable[apply.InterruptionRestart] = true
+		s.unavoidable["Restart"] = true
 	}
 	if history.RedirectsDependency() && s.target == apply.Writ {
-		s.unavoidable[apply.InterruptionRevoked] = true
+		s.unavoidable["Revoked"] = true
 	}
 	if history.HasEarlySuccessor() && s.target == apply.Writ {
 		s.isEarlySuccessorAllowed = true
@@ -397,14 +463,14 @@ func (s *session) noteSettings(commit Commit, history History) {
 	for _, app := range commit.Project.Apps {
 		// Another edit may make the callers of a dropped port wait for the pods that lack it.
 		if app.HasDroppedPort && !commit.hasOnly(editDropPort) {
-			s.unavoidable[apply.InterruptionTargetPort] = true
+			s.unavoidable["TargetPort"] = true
 		}
 
-		s.unavoidable[apply.InterruptionNoOverlap] = s.unavoidable[apply.InterruptionNoOverlap] || app.IsRecreated
-		s.unavoidable[apply.InterruptionTargetPort] = s.unavoidable[apply.InterruptionTargetPort] || app.HasNumericTarget
+		s.unavoidable["NoOverlap"] = s.unavoidable["NoOverlap"] || app.IsRecreated
+		s.unavoidable["TargetPort"] = s.unavoidable["TargetPort"] || app.HasNumericTarget
 
 		isReplaced := app.Selector != app.Name && app.IsRecreated
-		s.unavoidable[apply.InterruptionReplaced] = s.unavoidable[apply.InterruptionReplaced] || isReplaced
+		s.unavoidable["Replaced"] = s.unavoidable["Replaced"] || isReplaced
 	}
 }
 

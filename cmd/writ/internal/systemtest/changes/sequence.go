@@ -16,7 +16,9 @@ type Commit struct {
 	IsRollback bool
 	// KillAfter, if not zero, is the number of writes after which the first client is killed.
 	KillAfter int
-	// IsAbandoned says that nobody resumes the killed apply.
+	// InterruptAfter, if not zero, is the number of writes after which its user presses Ctrl-C.
+	InterruptAfter int
+	// IsAbandoned says that nobody resumes the killed or interrupted apply.
 	IsAbandoned bool
 	// IsOvertaken says that the next commit is applied while this apply may still run. Such a
 	// commit also counts as abandoned.
@@ -30,7 +32,7 @@ func (c Commit) has(kind string) bool {
 
 // hasOnly reports whether a commit has one edit, of a kind. Its apply may be killed and resumed.
 func (c Commit) hasOnly(kind string) bool {
-	changes := slices.DeleteFunc(slices.Clone(c.Edits), func(edit string) bool { return edit == editKill })
+	changes := slices.DeleteFunc(slices.Clone(c.Edits), func(edit string) bool { return edit == editKill || edit == editInterrupt })
 	return len(changes) == 1 && c.has(kind)
 }
 
@@ -40,6 +42,7 @@ const (
 	editRevert        = "revert"
 	editRollback      = "rollback"
 	editKill          = "kill"
+	editInterrupt     = "interrupt"
 	editOvertake      = "overtake"
 	editRenameProject = "rename project"
 )
@@ -48,7 +51,7 @@ const (
 type Generator struct {
 	// HasRows gives the first app an instance with data in every version.
 	HasRows bool
-	// HasRivals adds the applies that another apply overtakes.
+	// HasRivals adds the applies that another apply overtakes, and those that Ctrl-C interrupts.
 	HasRivals bool
 }
 
@@ -56,7 +59,7 @@ type Generator struct {
 func (g Generator) ListEditKinds() []string {
 	names := []string{editFix, editRevert, editRollback, editKill, editRenameProject}
 	if g.HasRivals {
-		names = append(names, editOvertake)
+		names = append(names, editInterrupt, editOvertake)
 	}
 
 	for _, kind := range allEditKinds {
@@ -143,6 +146,10 @@ func (e *editor) buildCommit(good Project, followsFailure bool) (commit Commit) 
 		commit.Edits = append(commit.Edits, editOvertake)
 		commit.IsOvertaken = true
 		commit.IsAbandoned = true
+	} else if e.HasRivals && e.isLikely(5) {
+		commit.Edits = append(commit.Edits, editInterrupt)
+		commit.InterruptAfter = 1 + e.random.IntN(4)
+		commit.IsAbandoned = e.isLikely(2)
 	}
 	commit.Project = e.Clone()
 	return commit
@@ -231,7 +238,7 @@ func (s Sequence) updateRollbacks() {
 func (s Sequence) String() string {
 	var text strings.Builder
 	for i, commit := range s {
-		fmt.Fprintf(&text, "%d. %s (killed after %d writes, abandoned: %t)\n", i, strings.Join(commit.Edits, ", "), commit.KillAfter, commit.IsAbandoned)
+		fmt.Fprintf(&text, "%d. %s (stopped after %d writes, abandoned: %t)\n", i, strings.Join(commit.Edits, ", "), commit.KillAfter+commit.InterruptAfter, commit.IsAbandoned)
 		for _, app := range commit.Project.listCallers() {
 			fmt.Fprintf(&text, "     %v\n", *app)
 		}

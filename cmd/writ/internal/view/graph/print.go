@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/writ-dev/writ/apply/diagram"
+	"github.com/writ-dev/writ/internal/diagram"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 )

@@ -5,7 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 )
@@ -13,7 +13,7 @@ import (
 // HasCallers reports whether a release of Namespace admits a source that has no Dependency.
 func (s *State) HasCallers() bool {
 	for key, o := range s.Objects {
-		if s.isInScope(key.Namespace) && apply.IsCallerPolicy(o) {
+		if s.isInScope(key.Namespace) && diagnose.IsCallerPolicy(o) {
 			return true
 		}
 	}
@@ -25,7 +25,7 @@ func (s *State) HasCallers() bool {
 func (s *State) FindCallerPolicy(c access.Connection) string {
 	admissions, _ := s.Policies.ListAdmissions(c.Backend)
 	for _, a := range admissions {
-		isCandidate := c.EndPort <= c.TargetPort && a.HasPort(c.TargetPort, c.Protocol) && apply.IsCallerPolicy(s.Objects[a.Policy])
+		isCandidate := c.EndPort <= c.TargetPort && a.HasPort(c.TargetPort, c.Protocol) && diagnose.IsCallerPolicy(s.Objects[a.Policy])
 		if isCandidate && slices.Contains(s.Policies.ListAdmitted(a, c.Namespace), c.FindConsumer()) {
 			return a.Policy.Namespace + "/" + a.Policy.Name
 		}

@@ -10,7 +10,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -55,7 +55,7 @@ func (s *State) collectDependencies() (list []Dependency) {
 	}
 
 	for key := range maps.Keys(byPolicy) {
-		name := apply.FindDependencyName(s.Objects[key])
+		name := diagnose.FindDependencyName(s.Objects[key])
 		if name == "" {
 			continue
 		}

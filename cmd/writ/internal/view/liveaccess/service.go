@@ -5,7 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -24,7 +24,7 @@ func (s *State) CheckService(c access.Connection) (_ access.Verdict, reason stri
 	name := "Service " + c.Service.Namespace + "/" + c.Service.Name
 	service := s.findService(c.Service)
 	switch {
-	case service == nil && apply.OpensPods(s.Objects[c.Source]):
+	case service == nil && diagnose.OpensPods(s.Objects[c.Source]):
 		return access.Deny, name + " does not exist"
 	case service == nil: // the settings may describe addresses under this name
 		return access.Unknown, name + " does not exist"

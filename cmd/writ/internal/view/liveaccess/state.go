@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
@@ -25,7 +25,7 @@ const maxCoverageNotes = 8
 
 // State is what a Kubernetes cluster allows and has observed.
 type State struct {
-	*apply.LiveAccess
+	*diagnose.LiveAccess
 	// Namespace was read, with the peers that it names. Empty means all.
 	Namespace string
 	// Dependencies are those of Namespace, sorted by namespace and name.
@@ -47,11 +47,11 @@ func Read(ctx context.Context, c *client.Client, namespace, home string) (*State
 	cache := listCache{c, s.lists}
 
 	var err error
-	s.LiveAccess, err = apply.ReadLiveAccess(ctx, cache, namespace)
+	s.LiveAccess, err = diagnose.ReadLiveAccess(ctx, cache, namespace)
 	if err == nil && namespace == "" && !s.CanRead("") {
 		s.Namespace = home
 		s.Notes = []string{fmt.Sprintf("you may not read all namespaces, so all but %s and its readable peers are unknown", home)}
-		s.LiveAccess, err = apply.ReadLiveAccess(ctx, cache, home)
+		s.LiveAccess, err = diagnose.ReadLiveAccess(ctx, cache, home)
 	}
 	if err != nil {
 		return nil, err

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/health"
 	"github.com/writ-dev/writ/cluster/object"
@@ -16,7 +16,7 @@ func listUnusedClaims(ctx context.Context, c api.Client, namespace string, findi
 	ctx, cancel := context.WithTimeout(ctx, health.ReadTimeout)
 	defer cancel()
 
-	claims, err := apply.ListUnusedClaims(ctx, c, namespace)
+	claims, err := diagnose.ListUnusedClaims(ctx, c, namespace)
 	if err != nil {
 		findings.AddUnchecked(health.Volumes, "unused claims", health.DescribeError(err))
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/controller"
 	"github.com/writ-dev/writ/cluster/health"
@@ -29,7 +29,7 @@ func checkWritReleases(ctx context.Context, c api.Client, findings *health.Findi
 // checkKeptAccess reports the access that a release has removed, and that a failed rollout keeps open.
 func checkKeptAccess(ctx context.Context, c api.Client, findings *health.Findings, release *api.Release, now time.Time) {
 	subject := "release " + release.Namespace + "/" + release.Name
-	kept, err := apply.ListKeptAccess(ctx, c, release, now)
+	kept, err := diagnose.ListKeptAccess(ctx, c, release, now)
 	if err != nil {
 		findings.AddUnchecked(health.Releases, "the removed access of "+subject, health.DescribeError(err))
 	}

@@ -12,7 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/controller"
@@ -130,7 +130,7 @@ func (r *KubernetesReport) checkWorkloads(ctx context.Context, c *client.Client)
 	r.noteUnread(health.Workloads, "workflows", err)
 	r.noteUnread(health.Workloads, "Events of Jobs", w.ReadRefusals(ctx, c, r.Namespace))
 
-	found := health.CheckObjects(health.Facts{Now: r.CheckedAt, Workloads: w, InspectCanary: apply.InspectCanary})
+	found := health.CheckObjects(health.Facts{Now: r.CheckedAt, Workloads: w, InspectCanary: diagnose.DescribeCanary})
 	r.Merge(found.Findings)
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/apply/kube"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
@@ -81,7 +82,7 @@ func (r *KubernetesReport) checkReleases(ctx context.Context, c *client.Client) 
 
 // findDistantRolloutPolicy names one in a namespace that checkEnforcement does not read, or returns "".
 func (r *KubernetesReport) findDistantRolloutPolicy(release *api.Release) string {
-	for _, k := range apply.ListRolloutPolicies(release) {
+	for _, k := range diagnose.ListRolloutPolicies(release) {
 		if r.Namespace != "" && k.Namespace != r.Namespace {
 			return k.String()
 		}
@@ -109,7 +110,7 @@ func readReadiness(ctx context.Context, c api.Client, r *api.Release) (state, me
 		return stateNotReady, describeProgress(pending[i])
 	}
 
-	missing, forbidden, err := apply.ListMissing(ctx, c, r)
+	missing, forbidden, err := diagnose.ListMissing(ctx, c, r)
 	switch {
 	case err != nil:
 		return stateUnknown, err.Error()

@@ -13,7 +13,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/health"
@@ -63,7 +63,7 @@ func CheckWrit(ctx context.Context, c *client.Client) (Report, error) {
 	} else if err != nil {
 		return Report{}, err
 	}
-	facts := health.Facts{Now: cmp.Or(servers.Answered, time.Now()), Servers: servers, Caller: c.Certificate(), InspectCanary: apply.InspectCanary}
+	facts := health.Facts{Now: cmp.Or(servers.Answered, time.Now()), Servers: servers, Caller: c.Certificate(), InspectCanary: diagnose.DescribeCanary}
 
 	var unused []object.Key
 	report, err := askLeader(ctx, c, servers)

@@ -14,7 +14,7 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/apply/kube"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
@@ -31,7 +31,7 @@ var errForbidden = errors.New("you may not list Observations")
 
 // cluster is what was read of Kubernetes for one namespace, or for all.
 type cluster struct {
-	*apply.LiveAccess
+	*diagnose.LiveAccess
 	namespace string
 	records   []record
 	// invalid counts the records that no observer could have written.
@@ -48,7 +48,7 @@ type cluster struct {
 }
 
 func readCluster(ctx context.Context, c *client.Client, namespace string) (*cluster, error) {
-	live, err := apply.ReadLiveAccess(ctx, c, namespace)
+	live, err := diagnose.ReadLiveAccess(ctx, c, namespace)
 	switch {
 	case err != nil:
 		return nil, err

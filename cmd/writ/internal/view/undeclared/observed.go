@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/object"
@@ -95,7 +95,7 @@ func (r *Report) complete(p *Project, clusters ...*cluster) {
 	var enforced []object.Key
 	for _, k := range clusters {
 		for _, c := range k.Declared {
-			if name := apply.FindDependencyName(k.Objects[c.Source]); name != "" {
+			if name := diagnose.FindDependencyName(k.Objects[c.Source]); name != "" {
 				enforced = append(enforced, object.Key{Namespace: c.Source.Namespace, Name: name})
 			}
 		}

@@ -9,7 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -93,7 +93,7 @@ func (a *adviser) resolveTargets(r record) ([]target, error) {
 
 	addresses := r.listAddresses()
 	for _, address := range addresses {
-		if service, port, ok := apply.FindCloudIdentity(address, r.Port); ok && r.Protocol == corev1.ProtocolTCP {
+		if service, port, ok := diagnose.FindCloudIdentity(address, r.Port); ok && r.Protocol == corev1.ProtocolTCP {
 			return []target{newServiceTarget(service, port)}, nil
 		}
 	}

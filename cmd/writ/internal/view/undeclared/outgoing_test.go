@@ -8,7 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 
-	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/diagnose"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -24,7 +24,7 @@ func newAdviser() *adviser {
 		Ports:     []discoveryv1.EndpointPort{{Name: new("https"), Port: new(int32(6443))}},
 	}
 	return &adviser{report: new(Report), cluster: &cluster{
-		LiveAccess: new(apply.LiveAccess),
+		LiveAccess: new(diagnose.LiveAccess),
 		nodes:      map[string][]netip.Addr{"a": {netip.MustParseAddr("192.0.2.1")}},
 		endpoints:  map[object.Key][]*discoveryv1.EndpointSlice{apiService: {slice}},
 	}}
