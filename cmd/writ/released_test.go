@@ -44,13 +44,14 @@ func TestReleasedLogins(t *testing.T) {
 
 // TestReleasedProjects continues with the projects of release 156237c7. Each script describes its
 // part of the fixture. Those that need what the release applied restore a server of their own from
-// releases.backup. That cluster had no nodes, so the status of pods was set through the API.
+// releases.backup. The last two have its data directory. Its clusters had no nodes, so
+// the status of pods was set through the API.
 func TestReleasedProjects(t *testing.T) {
 	testenv.RequireSuite(t, "slow")
 	t.Parallel()
 
 	env := map[string]string{"TARGET": "writ"}
-	testscript.Run(t, releasedScripts(t, env, "unchanged", "init", "pins", "named_instances", "shorthands", "outcomes", "backup_schedules"))
+	testscript.Run(t, releasedScripts(t, env, "unchanged", "init", "pins", "named_instances", "shorthands", "outcomes", "backup_schedules", "saved_plans", "unfinished"))
 }
 
 var recordScripts = []string{"record_rollback", "record_prune"}
