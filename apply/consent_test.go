@@ -42,20 +42,32 @@ func savePlan(t *testing.T, p *apply.Plan, edit func(*apply.Plan)) *apply.Plan {
 func (w *world) expectInterruptionRefused(p *apply.Plan, b *render.Bundle, why string) {
 	w.t.Helper()
 
+	if d := w.expectRefusal(p, apply.CommitOptions{Bundle: b}, "UNAVAILABLE", why); !strings.Contains(d.Hint, "--accept "+acceptsWeb[0]) {
+		w.t.Errorf("got the hint %q", d.Hint)
+	}
+}
+
+// expectUnlistedInterruptionRefused applies a saved plan with consent to an interruption that it lacks.
+func (w *world) expectUnlistedInterruptionRefused(p *apply.Plan, b *render.Bundle, why string) {
+	w.t.Helper()
+	w.expectRefusal(p, apply.CommitOptions{Bundle: b, Accept: acceptsWeb}, "PLAN", why)
+}
+
+func (w *world) expectRefusal(p *apply.Plan, o apply.CommitOptions, code, why string) diag.Diagnostic {
+	w.t.Helper()
+
 	web := api.Deployment.Key("default", "web")
 	before := w.get(web).Meta().ResourceVersion
-	_, err := applyWithoutWait(w.t.Context(), w.user, p, apply.CommitOptions{Bundle: b})
+	_, err := applyWithoutWait(w.t.Context(), w.user, p, o)
 
 	problems := diag.From(err)
-	if len(problems) != 1 || problems[0].Code != "UNAVAILABLE" {
-		w.t.Fatalf("got %v, want the code UNAVAILABLE", err)
-	}
-	if !strings.Contains(problems[0].Message, why) || !strings.Contains(problems[0].Hint, "--accept "+acceptsWeb[0]) {
-		w.t.Errorf("got the message %q and the hint %q", problems[0].Message, problems[0].Hint)
+	if len(problems) != 1 || problems[0].Code != code || !strings.Contains(problems[0].Message, why) {
+		w.t.Fatalf("got %v, want %q with the code %s", err, why, code)
 	}
 	if w.get(web).Meta().ResourceVersion != before {
 		w.t.Error("the refused plan has changed the Deployment")
 	}
+	return problems[0]
 }
 
 func TestInterruptionNeedsConsent(t *testing.T) {
@@ -109,30 +121,37 @@ func TestAnnotationAcceptsOnlyTheUsualRestart(t *testing.T) {
 	w.expectInterruptionRefused(w.plan(b), b, "lose access")
 }
 
-func TestEditedPlanNeedsConsentToInterruption(t *testing.T) {
+func TestEditedPlanCannotHideInterruption(t *testing.T) {
 	t.Parallel()
 	omitBoth := func(p *apply.Plan) {
 		p.ProtectsAvailability = false
 		p.Interruptions = nil
 	}
 
+	t.Run("setting", func(t *testing.T) {
+		w := newServingWorld(t, service("web"), formatRecreated("web:1"))
+		b := bundle(t, service("web"), formatRecreated("web:2"))
+		saved := savePlan(t, w.plan(b), func(p *apply.Plan) { p.ProtectsAvailability = false })
+		w.expectInterruptionRefused(saved, b, "Recreate")
+		w.expectInterruptionRefused(saved, nil, "Recreate")
+	})
+
 	for name, edit := range map[string]func(*apply.Plan){
-		"setting":       func(p *apply.Plan) { p.ProtectsAvailability = false },
 		"interruptions": func(p *apply.Plan) { p.Interruptions = nil },
 		"both":          omitBoth,
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newServingWorld(t, service("web"), formatRecreated("web:1"))
 			b := bundle(t, service("web"), formatRecreated("web:2"))
-			w.expectInterruptionRefused(savePlan(t, w.plan(b), edit), b, "Recreate")
-			w.expectInterruptionRefused(savePlan(t, w.plan(b), edit), nil, "Recreate")
+			w.expectUnlistedInterruptionRefused(savePlan(t, w.plan(b), edit), b, "Recreate")
+			w.expectUnlistedInterruptionRefused(savePlan(t, w.plan(b), edit), nil, "Recreate")
 		})
 	}
 
 	t.Run("renamed workload", func(t *testing.T) {
 		w := newServingWorld(t, service("web"), formatRecreated("web:1"))
 		b := bundle(t, service("web"), strings.Replace(formatRecreated("web:2"), `"name":"web"`, `"name":"front"`, 1))
-		w.expectInterruptionRefused(savePlan(t, w.plan(b), omitBoth), b, "can start")
+		w.expectUnlistedInterruptionRefused(savePlan(t, w.plan(b), omitBoth), b, "can start")
 	})
 
 	t.Run("revoked access", func(t *testing.T) {
@@ -143,7 +162,7 @@ func TestEditedPlanNeedsConsentToInterruption(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		w.expectInterruptionRefused(savePlan(t, p, omitBoth), b, "lose access")
+		w.expectUnlistedInterruptionRefused(savePlan(t, p, omitBoth), b, "lose access")
 	})
 }
 
@@ -184,7 +203,7 @@ func TestSavedPlanForKubernetesNeedsConsentOnlyToInterruption(t *testing.T) {
 	w.status(api.Deployment.Key("default", "web"), `{"observedGeneration":1,"replicas":2,"updatedReplicas":2,"availableReplicas":2,"readyReplicas":2}`)
 
 	revokes, b := save(deployment("web", "web:1", drains))
-	w.expectInterruptionRefused(revokes, b, "lose access")
+	w.expectUnlistedInterruptionRefused(revokes, b, "lose access")
 	w.commitPlan(save(deployment("web", "web:2", drains)))
 }
 

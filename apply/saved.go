@@ -194,19 +194,37 @@ func (p *Plan) computeAgain(ctx context.Context, c api.Client, commit CommitOpti
 		return nil, err
 	}
 
-	next.Images = p.Images
-	if err := next.validate(ctx, c, commit); err != nil {
+	if err := p.compareRisks(next); err != nil {
 		return nil, err
 	}
 	if d := plan.Compare(&p.Plan, &next.Plan, p.file.Input != nil); d != nil {
 		return nil, refusePlan(d.Object, d.Path, "planning again gives "+d.What+" than the plan lists")
 	}
 
-	isSameRisk := func(a, b Risk) bool { return a.Name == b.Name && a.Text == b.Text }
-	if p.file.Input != nil && !slices.EqualFunc(p.ListRisks(), next.ListRisks(), isSameRisk) {
-		return nil, refusePlan("", "", "planning again gives other risks than the plan lists")
+	next.Images = p.Images
+	return next, next.validate(ctx, c, commit)
+}
+
+// compareRisks refuses a saved plan whose risks are not those of next. A file of version 1 has no
+// list of risks, so those of next only need consent.
+func (p *Plan) compareRisks(next *Plan) error {
+	if p.file.Input == nil {
+		return nil
 	}
-	return next, nil
+
+	listed := p.ListRisks()
+	for _, r := range next.ListRisks() {
+		i := slices.IndexFunc(listed, func(known Risk) bool { return known.Name == r.Name && known.Text == r.Text })
+		if i < 0 {
+			return refusePlan("", "", "planning again gives a risk that the plan does not list: "+r.Text)
+		}
+		listed = slices.Delete(listed, i, i+1)
+	}
+
+	if len(listed) > 0 {
+		return refusePlan("", "", "planning again does not give a risk that the plan lists: "+listed[0].Text)
+	}
+	return nil
 }
 
 // computeFromInput plans with the options of a saved plan, and with its documents unless the caller has the bundle.

@@ -219,3 +219,33 @@ func TestPlanSaysWhatHappensToDeleteHooks(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanListsTheRightsOfNewHooks(t *testing.T) {
+	role := annotate(`{"apiVersion":"rbac.authorization.k8s.io/v1","kind":"Role","metadata":{"name":"migrate"},
+"rules":[{"apiGroups":[""],"resources":["secrets"],"verbs":["list"]}]}`, "helm.sh/hook", "pre-install,pre-upgrade")
+	const rights = "default/migrate allows list on secrets"
+
+	w := newWorld(t)
+	w.user = w.system // who may grant any right
+	p := w.plan(bundle(t, role, configMap("a", "k", "1")))
+	if text := printPlan(t, p); !strings.Contains(text, rights) {
+		t.Errorf("the first plan lacks the rights:\n%s", text)
+	}
+	w.check(execute(t.Context(), w.user, p, apply.CommitOptions{}))
+
+	if text := printPlan(t, w.plan(bundle(t, role, configMap("a", "k", "2")))); strings.Contains(text, rights) {
+		t.Errorf("the second plan calls the same rights new:\n%s", text)
+	}
+}
+
+func TestObjectsAreNotPrintedAsRisks(t *testing.T) {
+	web := func(image string) string {
+		return strings.Replace(deployment("web", image, hasProbe), `"replicas":2`, `"replicas":2,"strategy":{"type":"Recreate"}`, 1)
+	}
+	w := newServingWorld(t, service("web"), web("web:1"))
+
+	text := printPlan(t, w.plan(bundle(t, service("web"), web("web:2"))))
+	if !regexp.MustCompile(`(?s)\nrisks:\n.*\nobjects:\n  ~ Deployment`).MatchString(text) {
+		t.Errorf("got the plan:\n%s", text)
+	}
+}

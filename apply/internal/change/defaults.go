@@ -53,7 +53,8 @@ func (p *drafter) recordWithheld(items []*Item) {
 
 // hasDefault reports whether a field of the document is there only as one of Writ's defaults.
 func (it *Item) hasDefault(path string) bool {
-	if it.Origin.Written.IsZero() || !strings.HasPrefix(path, api.InTemplate) {
+	mayBeDefault := strings.Contains(path, "].lifecycle") || strings.Contains(path, "].readinessProbe")
+	if it.Origin.Written.IsZero() || !mayBeDefault {
 		return false
 	}
 

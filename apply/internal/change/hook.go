@@ -127,6 +127,7 @@ func (p *hookPlanner) planHook(ctx context.Context, d hook.Document) (h plan.Hoo
 	}
 
 	h = plan.Hook{Key: it.Key, Pos: it.Pos, DeleteOnSuccess: d.DeleteOnSuccess, DeleteOnFailure: d.DeleteOnFailure}
+	h.IsUnchanged = !p.Forget && desired.MatchesRecorded(d.Object, p.Record.Previous[it.Key])
 	if !live.IsZero() {
 		it.Action = plan.Replace
 		it.Base = &plan.Base{UID: live.Meta().UID, Object: live}

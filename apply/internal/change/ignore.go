@@ -97,6 +97,7 @@ func (p *ignorer) planIgnoredFields(ctx context.Context, it *Item) error {
 		}
 	}
 
+	it.IsScaledByOthers = it.lacksReplicas()
 	p.keepRotation(it)
 	if err := p.omitFilledPlaceholders(it); err != nil {
 		return err
@@ -120,6 +121,16 @@ func (it *Item) needsInitialValue(path string) bool {
 	}
 	parent, _ := annotation.CutLastStep(path)
 	return !has(manifest.TreeOf(it.Previous), path) || strings.HasSuffix(parent, "]") && !has(live, parent)
+}
+
+// lacksReplicas reports whether a workload has replicas that neither its document nor its previous one sets.
+func (it *Item) lacksReplicas() bool {
+	if !manifest.HasKind(it.Key, api.Deployment) && !manifest.HasKind(it.Key, api.StatefulSet) {
+		return false
+	}
+
+	setsReplicas := func(doc object.Object) bool { return bytes.Contains(doc.MemberJSON("spec"), []byte(`"replicas":`)) }
+	return !it.Previous.IsZero() && !setsReplicas(it.Previous) && !setsReplicas(it.Document)
 }
 
 // yieldToAutoscaler ignores the replicas of an autoscaled workload. An autoscaler

@@ -245,7 +245,7 @@ func (ch *checker) compareObject(w plan.Write, live object.Object) Moved {
 
 	var m Moved
 	for _, c := range diff.Compare(w.Kind, readContent(w.Base.Object), readContent(live)) {
-		if (plan.ObjectPlan{Ignored: w.Ignored}).Ignores(c.Path) {
+		if (plan.ObjectPlan{Ignored: w.Ignored}).Ignores(c.Path) || w.IsScaledByOthers && isResize(c) {
 			continue
 		}
 
@@ -258,6 +258,11 @@ func (ch *checker) compareObject(w plan.Write, live object.Object) Moved {
 		m.Deltas = append(m.Deltas, d)
 	}
 	return m
+}
+
+// isResize reports whether a change scales a workload that has pods before and after.
+func isResize(c diff.Change) bool {
+	return c.Path == PathReplicas && fmt.Sprint(c.Old) != "0" && fmt.Sprint(c.New) != "0"
 }
 
 // compareRecords returns the releases that were written since their records were built.

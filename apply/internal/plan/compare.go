@@ -137,6 +137,9 @@ func describeSteps(p *Plan, hasWrites bool) (parts []any) {
 			continue
 		}
 
+		for _, h := range s.Hooks {
+			parts = append(parts, h.IsUnchanged, h.HasPassed)
+		}
 		for _, h := range s.Stopped {
 			parts = append(parts, h.Key)
 		}

@@ -78,6 +78,8 @@ type ObjectPlan struct {
 	RetainedFor int64 `json:"retainedFor,omitempty"`
 	// Ignored lists the paths of the fields that keep their live values.
 	Ignored []string `json:"ignored,omitempty"`
+	// IsScaledByOthers reports whether a workload's document leaves its replicas to an autoscaler or a user.
+	IsScaledByOthers bool `json:"scaledByOthers,omitempty"`
 	// Transfer is the change of field ownership that precedes the apply.
 	Transfer *api.FieldTransfer `json:"transfer,omitempty"`
 	// Cascade lists the other objects that are deleted as a result of this change.
@@ -219,7 +221,7 @@ func (c FieldChange) IsWrittenInTemplate() bool {
 	return strings.HasPrefix(c.Path, api.InTemplate) && !c.IsGenerated() && !c.IsDefault
 }
 
-var generatedAnnotations = []string{api.AnnotationValuesDigest, api.AnnotationSecretVersions, api.AnnotationCanaryState}
+var generatedAnnotations = []string{api.AnnotationValuesDigest, api.AnnotationSecretVersions, api.AnnotationVariables, api.AnnotationCanaryState}
 
 // seal replaces the values of a Secret by digests. It returns any other object as it is.
 func seal(o object.Object) (object.Object, error) {

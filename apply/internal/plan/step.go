@@ -143,6 +143,8 @@ type Write struct {
 	Base *Base `json:"-"`
 	// Ignored lists the fields that keep their live values.
 	Ignored []string `json:"-"`
+	// IsScaledByOthers is [ObjectPlan.IsScaledByOthers].
+	IsScaledByOthers bool `json:"-"`
 	// Transfer is the change of field ownership that precedes the write.
 	Transfer *api.FieldTransfer `json:"-"`
 	// Propagation is that of a deletion. Empty means in the background.
@@ -162,6 +164,7 @@ type Write struct {
 func NewWrite(o ObjectPlan) Write {
 	w := Write{Key: o.Key, Action: o.Action, Object: o.Object, Base: o.Base, Ignored: o.Ignored, Transfer: o.Transfer, LeftBy: o.LeftBy}
 	w.Origin.Pos = o.Pos
+	w.IsScaledByOthers = o.IsScaledByOthers
 	if o.KeepsPods {
 		w.Propagation = string(metav1.DeletePropagationOrphan)
 	}
@@ -205,6 +208,8 @@ type Hook struct {
 	DeleteOnSuccess bool `json:"deleteOnSuccess,omitempty"`
 	// DeleteOnFailure reports whether the object is deleted after the hook fails.
 	DeleteOnFailure bool `json:"deleteOnFailure,omitempty"`
+	// IsUnchanged reports whether the current revision has the same document for an apply's hook.
+	IsUnchanged bool `json:"unchanged,omitempty"`
 	// HasPassed reports whether the hook has succeeded in the apply that this one resumes.
 	HasPassed bool `json:"passed,omitempty"`
 }

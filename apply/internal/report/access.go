@@ -1,10 +1,14 @@
 package report
 
 import (
+	"slices"
+
 	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/manifest"
 	"github.com/writ-dev/writ/apply/internal/plan"
 	"github.com/writ-dev/writ/apply/internal/risk"
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
@@ -17,13 +21,13 @@ func (p report) printAccess(out *printer) {
 	}
 	summary := generated.String()
 	if len(rights) > 0 {
-		out.line("", "new RBAC rights:")
+		out.beginSection("", "new RBAC rights")
 	}
 	for _, text := range rights {
 		out.line(yellow, "  ! %s", text)
 	}
 	if len(opened)+len(p.Opened)+len(p.Closed) > 0 || summary != "" {
-		out.line("", "access:")
+		out.beginSection("", "access")
 	}
 	for _, a := range p.Opened {
 		if a.IsAnyPublicHost() {
@@ -51,10 +55,14 @@ func (p report) printAccess(out *printer) {
 	}
 	if n := len(p.ListRolloutPolicies()); n > 0 {
 		out.line("", "    until the release is ready, rollout policies (%d) keep open what its old pods can use", n)
+	} else if len(p.Closed) > 0 && slices.ContainsFunc(p.ListDeferred(), isNetworkPolicy) {
+		out.line("", "    the old access lasts until the release is ready")
 	}
 }
 
-// listOutcomes yields the objects that the plan writes or deletes, with what they become.
+func isNetworkPolicy(k object.Key) bool { return manifest.HasKind(k, api.NetworkPolicy) }
+
+// listOutcomes yields the objects that the plan writes or deletes and its new or changed hooks, with what they become.
 func (p report) listOutcomes(yield func(plan.ObjectPlan, object.Object) bool) {
 	for _, o := range p.Objects {
 		var next object.Object
@@ -67,6 +75,16 @@ func (p report) listOutcomes(yield func(plan.ObjectPlan, object.Object) bool) {
 		}
 		if !yield(o, next) {
 			return
+		}
+	}
+
+	isListed := map[object.Key]bool{} // a hook may run in two phases
+	for _, s := range p.Steps {
+		for _, h := range s.Hooks {
+			if !h.IsUnchanged && !isListed[h.Key] && !yield(plan.ObjectPlan{Key: h.Key, Pos: h.Pos}, h.Object) {
+				return
+			}
+			isListed[h.Key] = true
 		}
 	}
 }

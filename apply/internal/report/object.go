@@ -9,7 +9,6 @@ import (
 	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/manifest"
-	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/plan"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
@@ -21,10 +20,6 @@ import (
 
 // printChanges shows what is removed, then the access, then what is written.
 func (p report) printChanges(out *printer) {
-	for _, h := range p.FindStep(plan.StepStop, plan.PhasePrepare).Stopped {
-		out.line(red, "  - %s: this hook is still running; it is deleted first", h.Key)
-	}
-
 	var removed, written []plan.ObjectPlan
 	generated := 0
 	for _, o := range p.Objects {
@@ -45,14 +40,17 @@ func (p report) printChanges(out *printer) {
 		}
 	}
 
+	stopped := p.FindStep(plan.StepStop, plan.PhasePrepare).Stopped
+	out.endSection(len(stopped)+len(removed) > 0)
+	for _, h := range stopped {
+		out.line(red, "  - %s: this hook is still running; it is deleted first", h.Key)
+	}
 	for _, o := range removed {
 		out.object(o, nil)
 	}
-	before := out.text.Len()
+
 	p.printAccess(out)
-	if out.text.Len() > before && len(written) > 0 {
-		out.line("", "objects:")
-	}
+	out.endSection(len(written)+generated+len(p.Finished)+len(p.DeleteHooks) > 0)
 	p.printObjects(out, written)
 	if generated > 0 {
 		out.line("", "  and %s; --details lists all", phrase.Count(generated, "generated object"))
@@ -76,7 +74,7 @@ func (p report) printChanges(out *printer) {
 // isCounted reports whether a change of a generated object is only counted. One that could lose
 // anything, or that takes an object over, is listed.
 func (p report) isCounted(o plan.ObjectPlan) bool {
-	isRoutine := o.Action == plan.Create || o.Action == plan.Update || o.Action == plan.Delete && order.IsRule(o.GetBase())
+	isRoutine := o.Action == plan.Create || o.Action == plan.Update || o.Action == plan.Delete && len(o.Cascade) == 0
 	return !p.Details && o.Generated && isRoutine && !o.Adopted && o.DataLoss == ""
 }
 
@@ -208,7 +206,7 @@ func (out *printer) object(o plan.ObjectPlan, more []string) {
 			out.line("", "      after %s:", flag)
 		}
 		origin := display.FormatPosition(c.Pos)
-		if c.IsDefault {
+		if c.IsDefault || c.IsGenerated() {
 			origin = "  (Writ's default)"
 		}
 		out.printChange("", "      ", c.Change, origin+by)

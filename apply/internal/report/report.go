@@ -122,6 +122,22 @@ func (p report) summarize() string {
 type printer struct {
 	text   strings.Builder
 	colour bool
+	// isInSection says that the last lines have a heading other than that of the objects.
+	isInSection bool
+}
+
+// beginSection prints a heading.
+func (out *printer) beginSection(colour, heading string) {
+	out.line(colour, "%s:", heading)
+	out.isInSection = true
+}
+
+// endSection keeps objects, if any follow, from reading as a part of the section before them.
+func (out *printer) endSection(hasObjects bool) {
+	if out.isInSection && hasObjects {
+		out.line("", "objects:")
+		out.isInSection = false
+	}
 }
 
 func (out *printer) line(colour, format string, args ...any) {
@@ -150,7 +166,7 @@ func (p report) printRename(out *printer) {
 func (p report) printRisks(out *printer) {
 	risks := impact.ListRisks(p.Plan)
 	if len(risks) > 0 {
-		out.line(red, "risks:")
+		out.beginSection(red, "risks")
 	}
 
 	for _, r := range risks {
@@ -174,7 +190,7 @@ func (p report) printRisks(out *printer) {
 
 func (p report) printProviders(out *printer) {
 	if len(p.ProviderChanges) > 0 {
-		out.line("", "providers:")
+		out.beginSection("", "providers")
 	}
 	for _, c := range p.ProviderChanges {
 		out.line(red, "  ! %s %s", c.Dependency, c.Describe())

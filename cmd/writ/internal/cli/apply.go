@@ -46,9 +46,9 @@ With --copy, apply a temporary copy of the environment instead. It has a namespa
 Ingress hosts and provisioned instances of its own. 'writ get copies' lists copies, and
 'writ delete --copy' removes one.
 
-PLAN is a file saved by 'writ plan --out'. It is applied exactly as saved, or rejected if
-it is stale. A plan contains no Secret values: if it changes any, DIR is rendered again
-and must produce the same documents.
+PLAN is a file saved by 'writ plan --out'. It is planned again, and rejected if it is stale
+or the result differs. A plan contains no Secret values: if it changes any, DIR is rendered
+again for the plan's environment and must produce the same documents.
 
 An object is ready when:
 

@@ -113,6 +113,10 @@ func (f Connector) loadProject(ctx context.Context, p *project.Project, saved *a
 	if err := p.DiscoverEnvironments(ctx); err != nil {
 		return nil, nil, err
 	}
+	if saved != nil && len(p.Environments) == 0 {
+		selectEnvironmentOf(p, saved)
+	}
+
 	e, err := p.Environment()
 	if err != nil {
 		return nil, nil, err
@@ -183,4 +187,13 @@ func setFallbackNamespace(p *project.Project, namespace string) {
 		namespace = "" // the same documents and digest as without a cluster
 	}
 	p.FallbackNamespace = namespace
+}
+
+// selectEnvironmentOf selects the environment that has the release of a saved plan, if there is one.
+func selectEnvironmentOf(p *project.Project, saved *apply.Plan) {
+	for _, e := range p.File.Environments {
+		if release, _ := p.Release(e); release == saved.Release {
+			p.Environments = []string{e.Name}
+		}
+	}
 }
