@@ -6,9 +6,9 @@ import (
 	"io"
 	"strings"
 
-	"github.com/writ-dev/writ/internal/diagram"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
+	"github.com/writ-dev/writ/internal/diagram"
 )
 
 // Formats are the output formats.
