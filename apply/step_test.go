@@ -21,7 +21,7 @@ func formatSteps(p *apply.Plan) (lines []string) {
 	for _, s := range p.Steps {
 		words := []string{string(s.Kind)}
 		for _, w := range s.Writes {
-			name := strings.Split(w.Key.Name, "-retiring-")[0]
+			name, _, _ := strings.Cut(w.Key.Name, "-retiring-")
 			if w.Interim {
 				name += "*"
 			}

@@ -40,7 +40,7 @@ type maintenance struct {
 // maintain is the job of keeping the live revision true while the newest commit is not
 // applied. It needs neither the repository nor that commit, whose outcome is newest.
 func maintain(ctx context.Context, shared *session, newest *outcome) maintenance {
-	m := maintainer{session: shared, maintenance: maintenance{drift: newest.drift}}
+	m := maintainer{session: shared, drift: newest.drift}
 	s := &m.source.Status
 	var problem *failure
 	hasTried := newest.recorder != nil && newest.candidate.hasBegun(s)
