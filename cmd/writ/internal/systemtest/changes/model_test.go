@@ -195,6 +195,8 @@ type attempt struct {
 	goodRevision int64
 	consent      Consent
 	adopts       bool
+	// changesCanaryValues says that a canary may be refused, because its pods would have old values.
+	changesCanaryValues bool
 	// wasRefused says that an apply has asked for the required consent.
 	wasRefused bool
 }
@@ -205,6 +207,7 @@ func (s *session) runCommit(ctx context.Context, next Commit) {
 		j.history = append(j.history, commit.Project)
 		commit.consent = j.history.JudgeConsent(readState(s.store.View()).usesInstance)
 		commit.adopts = j.history.RenamesRelease()
+		commit.changesCanaryValues = j.history.ChangesValuesOfCanary()
 
 		j.declare(commit.Project)
 		j.expectRemovals(commit.Project)
@@ -368,11 +371,17 @@ func (s *session) applyOnce(ctx context.Context, c api.Client, commit *attempt, 
 		return err
 	}
 
-	var plan *apply.Plan
-	if commit.IsRollback {
-		plan, err = apply.ComputeRollback(ctx, c, commit.goodRevision, options)
-	} else {
-		plan, err = apply.Compute(ctx, c, bundle, options)
+	compute := func() (*apply.Plan, error) {
+		if commit.IsRollback {
+			return apply.ComputeRollback(ctx, c, commit.goodRevision, options)
+		}
+		return apply.Compute(ctx, c, bundle, options)
+	}
+
+	plan, err := compute()
+	if err != nil && commit.changesCanaryValues && strings.Contains(err.Error(), "its pods change together with their values") {
+		options.SkipCanaries = true // as the error advises
+		plan, err = compute()
 	}
 	if err != nil {
 		return err
