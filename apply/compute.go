@@ -131,9 +131,15 @@ func (o Options) buildRef() plan.Ref {
 
 func (o Options) buildDesiredOptions() desired.Options {
 	d := o.from
-	d.Ref, d.Source, d.Origin = o.buildRef(), o.Source, o.Origin
-	d.Forget, d.SkipsDeleteHooks = o.Forget, o.SkipHooks || o.Orphan
-	d.Adopt, d.FormerReleases, d.HasMover, d.IsSynced = o.Adopt, o.FormerReleases, o.Mover != nil, o.IsSynced
+	d.Ref = o.buildRef()
+	d.Source = o.Source
+	d.Origin = o.Origin
+	d.Forget = o.Forget
+	d.SkipsDeleteHooks = o.SkipHooks || o.Orphan
+	d.Adopt = o.Adopt
+	d.FormerReleases = o.FormerReleases
+	d.HasMover = o.Mover != nil
+	d.IsSynced = o.IsSynced
 	return d
 }
 

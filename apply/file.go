@@ -166,18 +166,17 @@ func IsPlan(text []byte) bool {
 	return has["release"] && has["digest"] && has["objects"]
 }
 
-// guesses is how many digests a guess at the Secrets of a plan costs.
-const guesses = 1 << 19
+// hashIterations is the cost of testing one guess at the Secrets of a plan.
+const hashIterations = 1 << 19
 
-// hashSecrets returns a digest of all Secrets of a bundle together, with its salt; empty when
-// there are none. Whoever reads a plan can try values against it, so that it takes
-// long to compute.
+// hashSecrets returns a salted hash of all Secrets of a bundle, or "" if it has none. The hash is
+// slow by design, because a reader of the plan can test guesses against it.
 func hashSecrets(b *render.Bundle, salt string) string {
 	text := b.Secrets()
 	if len(text) == 0 {
 		return ""
 	}
-	key, err := pbkdf2.Key(sha256.New, string(text), []byte(salt), guesses, sha256.Size)
+	key, err := pbkdf2.Key(sha256.New, string(text), []byte(salt), hashIterations, sha256.Size)
 	if err != nil {
 		panic("apply: " + err.Error()) // only for parameters that FIPS 140 forbids
 	}
@@ -200,7 +199,7 @@ func readPlan(body []byte, format string) (*Plan, error) {
 	var content struct {
 		plan.Plan
 		planFile
-		// Stages are those of version 1, whose hooks and canaries have the form of a step's.
+		// Stages occur only in version 1. Their hooks and canaries have the same form as in a step.
 		Stages []plan.Step `json:"stages"`
 	}
 

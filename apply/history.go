@@ -73,7 +73,10 @@ func ComputeRollback(ctx context.Context, c api.Client, number int64, o Options)
 	if err != nil {
 		return nil, err
 	}
-	o.Source, o.from.Rollback, o.from.Restores = r.Spec.Source, r.Spec.Revision, r
+
+	o.Source = r.Spec.Source
+	o.from.Rollback = r.Spec.Revision
+	o.from.Restores = r
 	plan, err := Compute(ctx, c, b, o)
 	if err == nil {
 		plan.Warnings = append(plan.Warnings, warnings...)

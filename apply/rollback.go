@@ -54,7 +54,10 @@ func (r *Run) rollBack(ctx context.Context, confirm func(context.Context) error)
 	}
 
 	options := r.options
-	options.Bundle, options.Rollback, options.Deadline, options.Command = nil, nil, time.Time{}, ""
+	options.Bundle = nil
+	options.Rollback = nil
+	options.Deadline = time.Time{}
+	options.Command = ""
 	options.Timeout = cmp.Or(o.Timeout, options.Timeout)
 	// Nobody is there to ask, but data is deleted only by the names that the failed apply had.
 	undoing := slices.DeleteFunc(back.ListRisks(), func(r Risk) bool { return r.Kind == RiskDataLoss })

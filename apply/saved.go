@@ -106,7 +106,9 @@ func (p *Plan) inferInput(ctx context.Context, c api.Client) (*savedInput, error
 		return nil, err
 	}
 
-	in.By, in.Inputs, in.Origin = next.Spec.AppliedBy, next.Spec.Inputs, record.ReadOrigin(next.Object)
+	in.By = next.Spec.AppliedBy
+	in.Inputs = next.Spec.Inputs
+	in.Origin = record.ReadOrigin(next.Object)
 	in.Unprotected = record.ReadUnprotected(next.Object)
 	in.Kubernetes = &render.Kubernetes{Facts: record.ReadFacts(next.Object)}
 	in.Origins.Alerts = next.Spec.AlertOrigins
@@ -205,8 +207,8 @@ func (p *Plan) computeAgain(ctx context.Context, c api.Client, commit CommitOpti
 	return next, next.validate(ctx, c, commit)
 }
 
-// compareRisks refuses a saved plan whose risks are not those of next. A file of version 1 has no
-// list of risks, so those of next only need consent.
+// compareRisks refuses a saved plan whose risks differ from the new plan's. A file of version 1
+// lists no risks, so the new ones only need consent.
 func (p *Plan) compareRisks(next *Plan) error {
 	if p.file.Input == nil {
 		return nil

@@ -211,7 +211,11 @@ func (a *attempt) reportRollback(r *apply.Result) {
 	if len(back.Kept) > 0 {
 		rollout.Failure += "; " + back.Describe()
 	}
-	s.Rollout, s.AppliedRevision, s.Digest, s.PartialRevision, a.memory.undone = &rollout, rollout.ReadyCommit, "", "", nil
+	s.Rollout = &rollout
+	s.AppliedRevision = rollout.ReadyCommit
+	s.Digest = ""
+	s.PartialRevision = ""
+	a.memory.undone = nil
 	s.AppliedAt = a.now()
 	a.fail(reasonRolledBack, true, errors.New(message))
 	a.failure.places = a.locateFailure(r, back.Cause)

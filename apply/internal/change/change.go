@@ -116,7 +116,10 @@ func Compute(ctx context.Context, wanted *desired.State, o Options) (*Set, error
 		options: o, sealer: secret.NewSealer(), scaleTargets: map[string]map[string]bool{},
 	}
 	s.pack = sync.OnceValues(func() ([]byte, error) { return record.Pack(slices.Collect(manifest.All(s.Recorded)), s.Origins) })
-	draft, prune, validate, grow := &drafter{s}, &pruner{s}, &validator{s}, &grower{s}
+	draft := &drafter{s}
+	prune := &pruner{s}
+	validate := &validator{s}
+	grow := &grower{s}
 
 	steps := []func(context.Context) error{
 		draft.planDocuments, prune.prune, grow.planTemplateGrowth, validate.dryRun, grow.planClaimGrowth,

@@ -206,7 +206,9 @@ func (p *drafter) decideAction(ctx context.Context, it *Item) (err error) {
 		p.Warnings.Add(warnings...)
 	}
 	if p.isUnchanged(it) && !p.isMarkDue(it) {
-		it.Action, it.Object, it.Result = plan.Unchanged, object.Object{}, it.Live
+		it.Action = plan.Unchanged
+		it.Object = object.Object{}
+		it.Result = it.Live
 		return nil
 	}
 	it.Action = plan.Update

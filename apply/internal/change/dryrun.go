@@ -167,7 +167,7 @@ func (p *validator) readResults(ctx context.Context, t *trial, result *api.Trans
 			continue
 		}
 
-		changes := it.becomes()
+		changes := it.diffResult()
 		if len(changes) == 0 && it.Action == plan.Update {
 			p.markUnchanged(it)
 			continue
@@ -219,7 +219,7 @@ func (p *validator) buildProvisionedItem(ctx context.Context, result object.Obje
 	}
 
 	if !it.Live.IsZero() {
-		it.Action, it.Changes = plan.Update, p.changes(it, it.becomes())
+		it.Action, it.Changes = plan.Update, p.changes(it, it.diffResult())
 	}
 	return it, nil
 }

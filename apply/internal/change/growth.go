@@ -228,7 +228,7 @@ func (p *grower) growClaim(ctx context.Context, set *Item, live object.Object) e
 	}
 
 	it.Result = result.Objects[0]
-	it.Changes = p.changes(it, it.becomes())
+	it.Changes = p.changes(it, it.diffResult())
 	p.Items = slices.Insert(p.Items, slices.Index(p.Items, set), it)
 	return nil
 }

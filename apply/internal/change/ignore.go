@@ -213,7 +213,10 @@ func (p *ignorer) omitFilledPlaceholders(it *Item) error {
 	if err != nil || len(entries) == 0 {
 		return err
 	}
-	sent, live, previous, omitted := it.Object.Tree(), it.Live.Tree(), manifest.TreeOf(it.Previous), false
+	sent := it.Object.Tree()
+	live := it.Live.Tree()
+	previous := manifest.TreeOf(it.Previous)
+	omitted := false
 	for _, e := range entries {
 		e.Fields.Leaves().Iterate(func(path fieldpath.Path) {
 			want, wanted := ownership.FindValue(sent, path)

@@ -106,12 +106,19 @@ func DescribeForUsage(items []*Item) (objects []*usage.Object) {
 
 // isGenerated reports whether Writ derives an object from the documents that users write.
 func isGenerated(o object.Object) bool {
-	isImplied := o.Meta().Annotations[api.AnnotationImplied] != ""
+	if o.Meta().Annotations[api.AnnotationImplied] != "" {
+		return true
+	}
+	if lower.IsPolicy(o) || order.IsCopy(o) {
+		return true
+	}
+	if lower.HasTemplate(o) || lower.IsGeneratedForPrometheus(o) {
+		return true
+	}
 
 	// A workload or a custom resource stands for its instance, and a claim has its data.
 	_, isBuiltIn := api.Lookup(o.Group(), o.Kind())
-	isPartOfInstance := lower.IsOfInstance(o) && isBuiltIn && !order.IsLongRunning(o) && !manifest.HoldsVolume(o.Key())
-	return isImplied || isPartOfInstance || lower.IsPolicy(o) || order.IsCopy(o) || lower.HasTemplate(o) || lower.IsGeneratedForPrometheus(o)
+	return lower.IsOfInstance(o) && isBuiltIn && !order.IsLongRunning(o) && !manifest.HoldsVolume(o.Key())
 }
 
 // DescribeLoss says which data of its own an object loses when it is replaced by doc, or deleted
@@ -173,10 +180,9 @@ func (it *Item) ListChangedPaths() (paths []string) {
 	return paths
 }
 
-// becomes lists what differs between the live object and the result. What is made
-// anew has another UID in each dry run; that goes without saying, also where a Job
-// selects its pods by it.
-func (it *Item) becomes() []diff.Change {
+// diffResult lists what differs between the live object and the result. It omits the UID of a
+// recreated object, which each dry run changes, also in the selector of a Job.
+func (it *Item) diffResult() []diff.Change {
 	after := it.Result.Tree()
 	was, is := it.Live.Meta().UID, it.Result.Meta().UID
 	if was != is && was != "" && is != "" {

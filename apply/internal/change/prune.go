@@ -84,7 +84,9 @@ func (p *pruner) prune(ctx context.Context) error {
 			continue
 		}
 		it := &Item{Kind: kind, Live: live, Generated: isGenerated(live), retainedFor: i.RetainedFor}
-		it.Key, it.Action, it.Why = k, plan.Delete, "no longer in the documents"
+		it.Key = k
+		it.Action = plan.Delete
+		it.Why = "no longer in the documents"
 		if p.Forget {
 			it.Why = "its release is deleted"
 		}
@@ -96,7 +98,9 @@ func (p *pruner) prune(ctx context.Context) error {
 			return err
 		}
 		if terminating {
-			it.Action, it.Terminating, it.Why = plan.Keep, true, converge.DescribeDeletion(live)
+			it.Action = plan.Keep
+			it.Terminating = true
+			it.Why = converge.DescribeDeletion(live)
 		} else if err := p.exemptFromDeletion(ctx, it, i); err != nil {
 			return err
 		}
@@ -130,10 +134,14 @@ func (p *pruner) exemptFromDeletion(ctx context.Context, it *Item, entry api.Inv
 	case p.Skipped[it.Key]:
 		it.Action, it.Why = plan.Keep, "stays as it is, because its document is skipped"
 	case successor != "":
-		it.Action, it.Why, it.NoWait = plan.Keep, "is kept until "+successor+" takes it over", true
+		it.Action = plan.Keep
+		it.Why = "is kept until " + successor + " takes it over"
+		it.NoWait = true
 		p.Warnings.Add(it.Key.String() + " " + it.Why)
 	case slices.Contains(p.options.Kept, it.Key):
-		it.Action, it.Why, it.NoWait = plan.Keep, "is kept, because it may hold data or existed before", true
+		it.Action = plan.Keep
+		it.Why = "is kept, because it may hold data or existed before"
+		it.NoWait = true
 	case lower.IsRetained(it.Live):
 		it.Action = plan.Orphan
 		it.Why = "orphaned because its instance does not have deletionPolicy: delete; it stays in the cluster"

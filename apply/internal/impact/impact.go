@@ -58,7 +58,9 @@ func Assess(ctx context.Context, in Input) (*Result, error) {
 	}
 
 	connections, err := reach.Assess(ctx, in.Changes, (&plan.Plan{Steps: in.Schedule.Steps}).ListRolloutPolicies())
-	result.Opened, result.Closed, result.CutOffs = connections.Opened, connections.Closed, connections.CutOffs
+	result.Opened = connections.Opened
+	result.Closed = connections.Closed
+	result.CutOffs = connections.CutOffs
 	result.Warnings.Add(connections.Warnings...)
 	return result, err
 }

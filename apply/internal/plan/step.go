@@ -147,7 +147,7 @@ type Write struct {
 	IsScaledByOthers bool `json:"-"`
 	// Transfer is the change of field ownership that precedes the write.
 	Transfer *api.FieldTransfer `json:"-"`
-	// Propagation is that of a deletion. Empty means in the background.
+	// Propagation is the policy of a deletion. Empty means in the background.
 	Propagation string `json:"-"`
 	// LeftBy is [ObjectPlan.LeftBy].
 	LeftBy string `json:"-"`

@@ -24,7 +24,7 @@ import (
 type explainer struct {
 	*session
 	halt
-	// index is that of the step in the plan.
+	// index is the position of the step in the plan.
 	index int
 }
 
@@ -201,7 +201,9 @@ func (e explainer) formatWaveHint() string {
 func (e explainer) explainHook() error {
 	phase := e.result.Step.Phase
 	d := diag.Diagnostic{Code: "HOOK"}
-	adjective, cause, resume := string(phase), fmt.Sprint(cmp.Or(e.err, e.cause)), e.options.ResumeHint
+	adjective := string(phase)
+	cause := fmt.Sprint(cmp.Or(e.err, e.cause))
+	resume := e.options.ResumeHint
 
 	var subject plan.Hook
 	switch a := e.action.(type) {
@@ -211,7 +213,9 @@ func (e explainer) explainHook() error {
 		if e.err != nil {
 			return e.err
 		}
-		subject.Key, adjective, phase = a.Key, "abandoned", plan.PhasePre // it may be of any phase
+		subject.Key = a.Key
+		adjective = "abandoned"
+		phase = plan.PhasePre // it may be of any phase
 		if e.plan.IsDeletion {
 			phase = plan.PhasePreDelete
 		}
@@ -240,7 +244,9 @@ func (e explainer) explainHook() error {
 	}
 
 	e.result.Hook = subject.Key
-	d.Pos, d.Object, d.Hint = subject.Pos, subject.Key.String(), hint
+	d.Pos = subject.Pos
+	d.Object = subject.Key.String()
+	d.Hint = hint
 	d.Message = fmt.Sprintf("%s hook: %s; %s", adjective, cause, applied)
 	return diag.List{d}
 }

@@ -93,7 +93,7 @@ type Rollback struct {
 	Revision int64
 	// Skipped explains why no rollback was attempted. It is meaningful only if Revision is zero.
 	Skipped string
-	// Result is that of the rollback's own apply, unless Revision is zero.
+	// Result describes the rollback's own apply, unless Revision is zero.
 	Result *Result
 	// Kept lists the objects that were retained because they may hold data, or existed before.
 	Kept []object.Key

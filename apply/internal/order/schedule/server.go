@@ -15,7 +15,7 @@ import (
 // serve the release's Dependencies, or a changed class updates them. On Kubernetes they are documents.
 type servers struct {
 	all []object.Key
-	// foreign are those of instances that the release neither declares nor uses.
+	// foreign are the servers of instances that the release neither declares nor uses.
 	foreign []object.Key
 }
 

@@ -176,7 +176,10 @@ func (s *stepList) addCommit(b *batch) error {
 	}
 	isLast := b == s.commits[len(s.commits)-1]
 	if isLast {
-		step.Kind, step.Phase, step.Title, step.Retained = plan.StepCommit, plan.PhaseApply, s.describeRevision(b), s.retained
+		step.Kind = plan.StepCommit
+		step.Phase = plan.PhaseApply
+		step.Title = s.describeRevision(b)
+		step.Retained = s.retained
 	}
 
 	if b.canary != nil {

@@ -81,7 +81,9 @@ func placeWaves(ctx context.Context, in inputs, l *layout) error {
 
 		var unordered order.Result
 		if unordered, err = computeOrder(ctx, in, l.deletions, true); err == nil {
-			l.order.Stages, l.order.Widenings, l.order.Interruptions = unordered.Stages, unordered.Widenings, unordered.Interruptions
+			l.order.Stages = unordered.Stages
+			l.order.Widenings = unordered.Widenings
+			l.order.Interruptions = unordered.Interruptions
 			err = p.addWaves(ctx)
 		}
 	}

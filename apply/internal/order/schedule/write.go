@@ -19,7 +19,7 @@ import (
 
 // writes has the exact writes of a layout.
 type writes struct {
-	// batches has those of each commit.
+	// batches has the writes of each commit.
 	batches map[*batch][]plan.Write
 	// last are made once the release is ready.
 	last []plan.Write
