@@ -17,7 +17,7 @@ import (
 )
 
 // lowerDocuments replaces Writ's kinds for Kubernetes. The history records the
-// Result, so a rollback has only its credentials to fill in.
+// result, so a rollback has only its credentials to fill in.
 func (p *builder) lowerDocuments(ctx context.Context) error {
 	documents, warnings, err := compileDocuments(p.Bundle, lower.Options{
 		Release: cmp.Or(p.Record.Spec.PodLabel, p.Release),

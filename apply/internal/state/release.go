@@ -49,7 +49,7 @@ func ReadClusterID(ctx context.Context, c api.Client) (string, error) {
 }
 
 // ReadMask returns the mask for the secret inputs and the Secrets of b, which may be nil, and for the
-// FindServed Secrets among keys. Those have the values that a plan replaces.
+// live Secrets among keys. Those have the values that a plan replaces.
 func (r *Snapshot) ReadMask(ctx context.Context, keys []object.Key, b *render.Bundle) (secret.Mask, error) {
 	b = cmp.Or(b, &render.Bundle{})
 

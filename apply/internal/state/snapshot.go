@@ -79,12 +79,16 @@ func (r *Snapshot) Recall(k object.Key) object.Object { return r.objects[k] }
 func (r *Snapshot) HasUnservedVersion(k object.Key) bool { return r.unserved[k] }
 
 // List returns the objects of a kind in a namespace, or none if the user may not list them.
-func (r *Snapshot) List(ctx context.Context, kind api.Kind, namespace string) (_ []object.Object, err error) {
+func (r *Snapshot) List(ctx context.Context, kind api.Kind, namespace string) ([]object.Object, error) {
 	scope := kind.Key(namespace, "")
 	if _, isListed := r.lists[scope]; !isListed && !r.LacksNamespace(namespace) {
-		r.lists[scope], err = request.ListVisible(ctx, r.Client, kind, namespace)
+		objects, err := request.ListVisible(ctx, r.Client, kind, namespace)
+		if err != nil {
+			return nil, err
+		}
+		r.lists[scope] = objects
 	}
-	return slices.Clip(r.lists[scope]), err
+	return slices.Clip(r.lists[scope]), nil
 }
 
 // FindListed finds an object of a built-in kind with List. It returns the zero Object if there is none.

@@ -27,3 +27,19 @@ func TestUnreadableObjectIsNeverAbsent(t *testing.T) {
 		}
 	}
 }
+
+// unavailableClient fails to list any kind.
+type unavailableClient struct{ api.Client }
+
+func (unavailableClient) List(context.Context, api.Kind, api.ListOptions) (*api.List, error) {
+	return nil, apierrors.NewServiceUnavailable("the server is restarting")
+}
+
+func TestFailedListIsNeverEmpty(t *testing.T) {
+	r := New(unavailableClient{}, nil)
+	for read := range 2 {
+		if _, err := r.List(t.Context(), api.Pod, "default"); !apierrors.IsServiceUnavailable(err) {
+			t.Errorf("read %d: got the error %v, want the server's", read+1, err)
+		}
+	}
+}
