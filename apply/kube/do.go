@@ -175,7 +175,7 @@ func (w *work) objects(ctx context.Context, all []int) (done int, err error) {
 func (w *work) waitUntilServed(ctx context.Context, list []int, errs []error) error {
 	pending := slices.Clone(list)
 	for begin := time.Now(); len(pending) > 0; {
-		if d, err := w.cluster.Discover(ctx); err == nil {
+		if d, err := w.cluster.DiscoverGroups(ctx); err == nil {
 			pending = slices.DeleteFunc(pending, func(i int) bool { return isServed(w.ops[i].Object, d) })
 		}
 		if len(pending) == 0 {

@@ -31,8 +31,24 @@ type Discovery struct {
 // not support that. API groups that do not respond are listed in
 // [Discovery.Unavailable], and are not an error.
 func (c *Client) Discover(ctx context.Context) (*Discovery, error) {
-	d := new(Discovery)
-	for _, root := range []string{"/api", "/apis"} {
+	return c.discover(ctx, nil, "/api", "/apis")
+}
+
+// DiscoverGroups is like [Client.Discover], but keeps the kinds of the core group if it knows them.
+// That saves a request for a caller that waits for a CRD.
+func (c *Client) DiscoverGroups(ctx context.Context) (*Discovery, error) {
+	served := c.served.Load()
+	if served == nil {
+		return c.Discover(ctx)
+	}
+
+	core := slices.DeleteFunc(slices.Clone(*served), func(k api.Kind) bool { return k.Group != "" })
+	return c.discover(ctx, core, "/apis")
+}
+
+func (c *Client) discover(ctx context.Context, known []api.Kind, roots ...string) (*Discovery, error) {
+	d := &Discovery{Kinds: known}
+	for _, root := range roots {
 		groups, err := c.readGroups(ctx, root)
 		if err != nil {
 			return nil, err
