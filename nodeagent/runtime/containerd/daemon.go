@@ -28,6 +28,7 @@ import (
 
 const (
 	connectTimeout = 20 * time.Second
+	shimTimeout    = time.Minute
 	retryPause     = 100 * time.Millisecond
 	// runcRoot is where the shim keeps runc's state, by namespace.
 	runcRoot = "/run/containerd/runc"
@@ -141,10 +142,20 @@ func (d *daemon) waitProcess(ctx context.Context, p processID) (*tasks.WaitRespo
 	return d.TaskService().Wait(ctx, &tasks.WaitRequest{ContainerID: p.container, ExecID: p.exec})
 }
 
-// readStatus returns UNKNOWN for a container without a task.
+// readStatus returns UNKNOWN only for a container without a task. containerd also reports that
+// status for a task whose shim is slow to answer, so readStatus asks again.
 func (d *daemon) readStatus(ctx context.Context, id string) (tasktypes.Status, error) {
-	task, err := d.TaskService().Get(ctx, &tasks.GetRequest{ContainerID: id})
-	return task.GetProcess().GetStatus(), ignoreNotFound(err)
+	for deadline := time.Now().Add(shimTimeout); ; {
+		task, err := d.TaskService().Get(ctx, &tasks.GetRequest{ContainerID: id})
+		status := task.GetProcess().GetStatus()
+		if err != nil || status != tasktypes.Status_UNKNOWN {
+			return status, ignoreNotFound(err)
+		}
+
+		if time.Now().After(deadline) || !pause(ctx) {
+			return status, errors.New("its shim does not answer; check the machine's load and containerd's log")
+		}
+	}
 }
 
 // hasStarted reports whether an interrupted start of a container was completed.

@@ -126,6 +126,20 @@ func TestRestartLosesNothing(t *testing.T) {
 	}
 }
 
+// containerd waits two seconds for a shim, and then reports the status of its task as unknown.
+func TestSlowShimKeepsItsContainer(t *testing.T) {
+	testenv.RequireSuite(t, "system")
+	n := newNode(t)
+	n.start(runtime.ContainerConfig{ID: "c"}, "await:/v/go", "exit:7")
+	check(t, n.Close())
+
+	n.daemon.StallShims(5 * time.Second)
+	n.open()
+
+	n.touch("go")
+	n.wantExit("c", 7)
+}
+
 func TestKilledLoggerIsReplaced(t *testing.T) {
 	testenv.RequireSuite(t, "system")
 	n := newNode(t)

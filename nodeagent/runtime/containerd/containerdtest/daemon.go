@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -167,13 +168,31 @@ func (d *Daemon) Leftovers() []string {
 		pods, _ := filepath.Glob(filepath.Join(dir, "*", "pod-*"))
 		list = append(list, pods...)
 	}
+	for _, command := range d.findShims() {
+		list = append(list, command)
+	}
+	return list
+}
+
+// findShims returns the command lines of the daemon's shims by PID.
+func (d *Daemon) findShims() map[int]string {
+	shims := map[int]string{}
 	processes, _ := filepath.Glob("/proc/[0-9]*/cmdline")
 	for _, file := range processes {
 		if line, _ := os.ReadFile(file); bytes.Contains(line, []byte("\x00-address\x00"+d.Socket)) {
-			list = append(list, strings.ReplaceAll(string(line), "\x00", " "))
+			pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(file))) // the pattern admits only processes
+			shims[pid] = strings.ReplaceAll(string(line), "\x00", " ")
 		}
 	}
-	return list
+	return shims
+}
+
+// StallShims keeps the daemon's shims from answering for some time, as a busy machine does.
+func (d *Daemon) StallShims(duration time.Duration) {
+	for pid := range d.findShims() {
+		d.check(unix.Kill(pid, unix.SIGSTOP))
+		time.AfterFunc(duration, func() { _ = unix.Kill(pid, unix.SIGCONT) }) // it may have been killed
+	}
 }
 
 func (d *Daemon) listMounts() (list []string) {
