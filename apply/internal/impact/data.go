@@ -133,7 +133,7 @@ func (p *assessor) listVersions(others []object.Object) (before, after []object.
 			continue // the apply that took it from the documents had the consent
 		}
 
-		if old := cmp.Or(it.Live, it.Previous); !old.IsZero() && !p.isRevived(it) {
+		if old := cmp.Or(it.Live, it.Previous); !old.IsZero() && (isPruned || !p.isRevived(it)) {
 			before = append(before, old)
 		}
 		awaitsNewOwner := it.Action == plan.Keep && it.NoWait
@@ -144,13 +144,20 @@ func (p *assessor) listVersions(others []object.Object) (before, after []object.
 	return before, after
 }
 
-// isRevived reports whether the plan brings back a use or a workload that the last revision has
-// pruned, and that still awaits its deletion. The application has moved on from it.
+// isRevived reports whether a document brings back a use or a workload that awaits its deletion.
+// The application has moved on from it, even if the apply that did so has stopped between two waves.
 func (p *assessor) isRevived(it *change.Item) bool {
-	if !p.IsLeftOver(it.Key) || (!manifest.ReplacesPods(it.Kind) && custody.DescribeProvider(it.Live) == "") {
+	isLeftOver := p.IsLeftOver(it.Key)
+	if !isLeftOver && !p.Record.IsIncomplete() {
 		return false
 	}
-	return slices.ContainsFunc(p.Record.Spec.Inventory, func(i api.InventoryItem) bool { return record.ItemKey(i) == it.Key })
+	if !manifest.ReplacesPods(it.Kind) && custody.DescribeProvider(cmp.Or(it.Live, it.Previous)) == "" {
+		return false
+	}
+
+	return slices.ContainsFunc(p.Record.Spec.Inventory, func(i api.InventoryItem) bool {
+		return record.ItemKey(i) == it.Key && (isLeftOver || i.Pruning)
+	})
 }
 
 // listFormerReleases returns the other releases that the plan may continue. Sync knows them.
