@@ -73,17 +73,24 @@ func (r *trafficRun) requestSync(revision string) error {
 	}
 	if !r.hasSource {
 		r.hasSource = true
-		args = []string{"sync", "add", trafficSource, "file://" + r.project}
-
-		if r.cluster.target == apply.Kube {
-			r.run("kubectl create serviceaccount deployer -n " + r.namespace)
-			r.run(fmt.Sprintf("kubectl create rolebinding deployer --clusterrole=admin --serviceaccount=%s:deployer -n %[1]s", r.namespace))
-			args = append(args, "--service-account=deployer")
-		}
+		r.createDeployer()
+		args = []string{"sync", "add", trafficSource, "file://" + r.project, "--service-account=deployer"}
 	}
 
 	_, err := r.runWrit(r.t.Context(), append(args, "--no-wait", "-n", r.namespace)...)
 	return err
+}
+
+// createDeployer creates the Source's ServiceAccount. Only Writ's cluster stores the project's
+// classes, which have no namespace.
+func (r *trafficRun) createDeployer() {
+	binding := "clusterrolebinding " + r.namespace + " --clusterrole=cluster-admin"
+	if r.cluster.target == apply.Kube {
+		binding = "rolebinding deployer --clusterrole=admin"
+	}
+
+	r.run("kubectl create serviceaccount deployer -n " + r.namespace)
+	r.run(fmt.Sprintf("kubectl create %s --serviceaccount=%s:deployer -n %[2]s", binding, r.namespace))
 }
 
 // awaitSync waits until a revision is ready, and approves its plans meanwhile. If the
