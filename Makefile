@@ -280,7 +280,8 @@ cloudnative-pg:
 
 # useControlPlane gives the tests the etcd and Kubernetes programs of the directory $(1).
 useControlPlane = @ln -sfn $(abspath $(1)) $(BIN)/control-plane
-KUBE_FLAGS = -count=1 -timeout $(if $(WRIT_FULL),2h,40m)
+# SHORT=1 leaves out the scripts that the slow suite runs on Writ's server, unless WRIT_FULL is set.
+KUBE_FLAGS = -count=1 -timeout $(if $(WRIT_FULL),2h,40m $(if $(SHORT),-short))
 
 .PHONY: kube
 kube: kubectl cloudnative-pg $(addprefix $(KUBE)/,etcd kube-apiserver kube-controller-manager kube-scheduler) ## Test against a Kubernetes control plane built from source.

@@ -19,7 +19,7 @@ func TestApply(t *testing.T) {
 	runApplyScripts(t, "writ", harness.StartWritServer(t, "--sync=false"))
 }
 
-// TestKube runs the same scripts against Kubernetes.
+// TestKube runs the same scripts against Kubernetes. With -short, it leaves testdata/apply to TestApply.
 func TestKube(t *testing.T) {
 	testenv.RequireSuite(t, "kube")
 	kubeconfig := harness.StartKubernetes(t)
@@ -54,7 +54,12 @@ func TestKubeScheduler(t *testing.T) {
 func runApplyScripts(t *testing.T, target, kubeconfig string) {
 	testServerBehaviours(t, kubeconfig)
 	testFirstApplyRequests(t, kubeconfig)
-	for _, dir := range []string{"testdata/apply", "testdata/kube"} {
+
+	dirs := []string{"testdata/apply", "testdata/kube"}
+	if target == "kube" && testing.Short() {
+		dirs = dirs[1:]
+	}
+	for _, dir := range dirs {
 		testscript.Run(t, harness.ConfigureScripts(t, dir, map[string]string{"KUBECONFIG": kubeconfig, "TARGET": target, "CNPG": testenv.LocateInstalled("cloudnative-pg")}))
 	}
 }
