@@ -23,7 +23,7 @@ var mistakes = []mistake{
 	{"a pod has ended once its grace period is over", "run/drain.go", "podstate.IsOverdue(pod, time.Now())", "podstate.IsOverdue(pod, time.Now().Add(time.Minute))"},
 	{"a hook starts before its needs are met", "order/hook.go", "p.addNeeds(h)", "_ = h"},
 	{"old pods lose what they use with the commit", "order/schedule/need.go", "l.deletions.postpone(items[d.Key], whenReady)", ""},
-	{"a consumer moves to other data without consent", "custody/custody.go", "len(d.Successors) > 0 || isAbandoned", "isAbandoned"},
+	{"a consumer moves to other data without consent", "custody/custody.go", "!store.mayHaveData || len(successors) == 0", "store.mayHaveData || len(successors) == 0"},
 	{"a renamed consumer needs consent to keep its data", "custody/matching.go", "s.Store.id != store.id", "(s.Store.id != store.id || s.consumer != use.consumer)"},
 }
 
