@@ -264,11 +264,14 @@ func (g *graph) lacksInstance(c call) bool {
 		return false
 	}
 
-	isReady := func(live call) bool {
-		d := decode[api.Dependency](api.DependencyKind, live.rule.Live)
-		return !live.rule.isNew() || (d != nil && d.Status.Phase == access.Ready)
-	}
+	isReady := func(live call) bool { return !live.rule.isNew() || isDependencyReady(live.rule.Live) }
 	return !slices.ContainsFunc(g.callers[c.service], func(live call) bool { return live.rule != nil && isReady(live) })
+}
+
+// isDependencyReady takes any object, or the zero Object.
+func isDependencyReady(o object.Object) bool {
+	d := decode[api.Dependency](api.DependencyKind, o)
+	return d != nil && d.Status.Phase == access.Ready
 }
 
 // findNamedInstance returns the ServiceInstance of the release that a Dependency is to use, or nil.

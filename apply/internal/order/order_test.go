@@ -137,6 +137,20 @@ func TestResumedConsumerWaitsForWhatItsNewProviderCalls(t *testing.T) {
 	}
 }
 
+func TestOnlyCanaryWaitsForRepairOfProvider(t *testing.T) {
+	for annotations, want := range map[string][][]string{"": nil, `writ.dev/canary: "{}"`: {{"api"}, {"web"}}} {
+		buildVersion := func(image string) []string {
+			web := strings.Replace(formatDeployment("web", image), "metadata: {", "metadata: {annotations: {"+annotations+"}, ", 1)
+			return []string{web, formatDependency("Deployment", "web", "api"), formatWorkload("Deployment", "api", image, 0), formatService("api", 80)}
+		}
+
+		result := compute(t, buildInput(t, buildVersion("v1"), buildVersion("v2")))
+		if diff := cmp.Diff(want, listStages(result, "Deployment")); diff != "" {
+			t.Errorf("with the annotations {%s}, the stages differ (-want +got):\n%s", annotations, diff)
+		}
+	}
+}
+
 func formatClassDependency(variables string) string {
 	return "{apiVersion: writ.dev/v1alpha1, kind: Dependency, metadata: {name: db}, spec: {consumer: {kind: Deployment, name: web}, target: {class: sql}, env: {" + variables + "}}}"
 }

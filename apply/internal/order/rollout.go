@@ -47,6 +47,8 @@ func orderRollouts(g *graph) (successors []object.Key) {
 		}
 		for _, c := range n.nextCalls {
 			r.awaitAnswer(c, map[*node]bool{n: true})
+			r.awaitRepair(c)
+
 		}
 		r.avoidLoops()
 	}
@@ -76,6 +78,26 @@ func (r rollout) awaitAnswer(c call, isVisited map[*node]bool) {
 				r.awaitAnswer(next, isVisited)
 			}
 		}
+	}
+}
+
+// awaitRepair lets a workload with a canary wait for the changes of a provider that is down. The
+// canary would otherwise fail, and stop the apply before these changes.
+func (r rollout) awaitRepair(c call) {
+	if r.Desired.IsZero() || r.Desired.Meta().Annotations[api.AnnotationCanary] == "" {
+		return
+	}
+	if r.isBrokenAlready(c) {
+		r.awaitCall(c)
+	}
+
+	// On Writ's cluster, only the Dependencies show the state of an instance.
+	isReady := func(live call) bool {
+		return live.rule != nil && isDependencyReady(live.rule.Live)
+	}
+	instance := r.graph.findNamedInstance(c.rule)
+	if instance != nil && instance.IsWritten && !slices.ContainsFunc(r.graph.callers[c.service], isReady) {
+		r.follow(instance, edge{isStrict: true, isOptional: true})
 	}
 }
 
