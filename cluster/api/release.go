@@ -181,8 +181,7 @@ type InventoryItem struct {
 	// CreatedIn is the revision whose apply created the object. It is zero for an adopted object, and
 	// if that is unknown.
 	CreatedIn int64 `json:"createdIn,omitempty"`
-	// Pruning is true if an apply has accepted the deletion of the object, and waits with it until
-	// the release is ready.
+	// Pruning is true if an apply has accepted the deletion of the object, and has yet to delete it.
 	Pruning bool `json:"pruning,omitempty"`
 }
 

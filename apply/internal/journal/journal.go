@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/writ-dev/writ/apply/internal/custody"
 	"github.com/writ-dev/writ/apply/internal/plan"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/state"
@@ -215,11 +216,18 @@ func (j *Journal) BuildAhead(current *record.Release, step string, writes []plan
 	return spec
 }
 
-// markPruning notes in an inventory which deletions the plan defers.
+// markPruning notes in an inventory which deletions the plan defers, and which bindings it deletes.
+// From the bindings, a plan that follows an unfinished apply learns what data the consumers have left.
 func (j *Journal) markPruning(spec *api.ReleaseSpec) {
-	retained := j.plan.FindStep(plan.StepCommit, plan.PhaseApply).Retained
+	pruning := slices.Clone(j.plan.FindStep(plan.StepCommit, plan.PhaseApply).Retained)
+	for _, o := range j.plan.Objects {
+		if o.Action == plan.Delete && custody.DescribeProvider(o.GetBase()) != "" {
+			pruning = append(pruning, o.Key)
+		}
+	}
+
 	for i, entry := range spec.Inventory {
-		spec.Inventory[i].Pruning = entry.Pruning || slices.Contains(retained, record.ItemKey(entry))
+		spec.Inventory[i].Pruning = entry.Pruning || slices.Contains(pruning, record.ItemKey(entry))
 	}
 }
 
