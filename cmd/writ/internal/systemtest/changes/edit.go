@@ -36,12 +36,13 @@ const (
 	editDropPort = "drop port"
 	editReverse  = "reverse dependency"
 	editRotate   = "rotate"
+	editSecret   = "secret"
 )
 
 var editKinds = []editKind{
 	{"image", always(func(e *editor, a *App) { a.Image = e.serial })},
 	{"variable", always(func(e *editor, a *App) { a.Variable = e.serial })},
-	{"secret", always(func(e *editor, a *App) { a.Secret = e.serial })},
+	{editSecret, always(func(e *editor, a *App) { a.Secret = e.serial })},
 	{"replicas", always(func(_ *editor, a *App) { a.Replicas = 3 - a.Replicas })},
 	{"labels", always(func(e *editor, a *App) { a.Track = e.name("track") })},
 	{"selector", (*editor).changeSelector},

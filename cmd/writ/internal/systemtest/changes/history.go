@@ -146,15 +146,5 @@ func (h History) RedirectsDependency() bool {
 	return false
 }
 
-// ChangesValuesOfCanary reports whether the newest version gives an app with a canary another Secret value.
-func (h History) ChangesValuesOfCanary() bool {
-	return slices.ContainsFunc(h[len(h)-1].Apps, func(a App) bool {
-		return a.HasCanary && slices.ContainsFunc(h, func(p Project) bool {
-			old := p.Find(a.ID)
-			return old != nil && old.Secret != a.Secret
-		})
-	})
-}
-
 // RenamesRelease reports whether the newest version needs --adopt.
 func (h History) RenamesRelease() bool { return h[0].Name != h[len(h)-1].Name }

@@ -150,6 +150,9 @@ type session struct {
 	isEarlySuccessorAllowed bool
 	// hasUnawaitedRotation says that the server may restart a workload during a later apply.
 	hasUnawaitedRotation bool
+	// hasEditedSecret says that a canary may be refused, because its pods would have old values.
+	// That outlasts a rollback, which keeps the present values.
+	hasEditedSecret bool
 	// rivals are the applies that a later commit overtakes.
 	rivals sync.WaitGroup
 	log    safeLog
@@ -195,8 +198,6 @@ type attempt struct {
 	goodRevision int64
 	consent      Consent
 	adopts       bool
-	// changesCanaryValues says that a canary may be refused, because its pods would have old values.
-	changesCanaryValues bool
 	// wasRefused says that an apply has asked for the required consent.
 	wasRefused bool
 }
@@ -207,7 +208,6 @@ func (s *session) runCommit(ctx context.Context, next Commit) {
 		j.history = append(j.history, commit.Project)
 		commit.consent = j.history.JudgeConsent(readState(s.store.View()).usesInstance)
 		commit.adopts = j.history.RenamesRelease()
-		commit.changesCanaryValues = j.history.ChangesValuesOfCanary()
 
 		j.declare(commit.Project)
 		j.expectRemovals(commit.Project)
@@ -215,6 +215,7 @@ func (s *session) runCommit(ctx context.Context, next Commit) {
 		j.forbidsCycles = commit.hasOnly(editReverse) && !s.last.HasCycle() && !commit.Project.HasCycle()
 	})
 	s.last = commit.Project
+	s.hasEditedSecret = s.hasEditedSecret || commit.has(editSecret)
 	s.hasUnawaitedRotation = s.hasUnawaitedRotation || (commit.IsAbandoned && commit.has(editRotate))
 
 	if commit.IsOvertaken {
@@ -312,6 +313,10 @@ const applyTimeout = 2 * time.Minute
 func (s *session) deploy(ctx context.Context, c api.Client, commit *attempt) error {
 	polls := s.polls && !commit.IsRollback
 	deadline := time.Now().Add(applyTimeout)
+	if !commit.Project.IsBroken() { // a blocking apply has the timeout for each of its waits
+		deadline = deadline.Add(applyTimeout)
+	}
+
 	for pause := time.Second; ; pause += time.Second {
 		err := s.applyOnce(ctx, c, commit, polls)
 		fmt.Fprintf(&s.log, "--- result: %v\n", err)
@@ -379,7 +384,7 @@ func (s *session) applyOnce(ctx context.Context, c api.Client, commit *attempt, 
 	}
 
 	plan, err := compute()
-	if err != nil && commit.changesCanaryValues && strings.Contains(err.Error(), "its pods change together with their values") {
+	if err != nil && s.hasEditedSecret && strings.Contains(err.Error(), "its pods change together with their values") {
 		options.SkipCanaries = true // as the error advises
 		plan, err = compute()
 	}
