@@ -124,15 +124,6 @@ type Canary struct {
 	PrometheusAccess api.PrometheusAccess
 }
 
-// IsDeclared reports whether a document, which may be zero, declares a canary.
-func IsDeclared(doc object.Object) bool {
-	if doc.IsZero() {
-		return false
-	}
-	_, ok := doc.Meta().Annotations[api.AnnotationCanary]
-	return ok
-}
-
 // findChange returns the change of an object, and whether the release has the object.
 func (in Input) findChange(k object.Key) (Change, bool) {
 	i := slices.IndexFunc(in.Changes, func(c Change) bool { return c.Key == k })

@@ -170,7 +170,7 @@ func (it *Item) FindOutcome() object.Object {
 }
 
 // DeclaresCanary reports whether the document asks for a canary.
-func (it *Item) DeclaresCanary() bool { return canaryplan.IsDeclared(it.Document) }
+func (it *Item) DeclaresCanary() bool { return manifest.DeclaresCanary(it.Document) }
 
 // ListChangedPaths returns the paths of the fields that change.
 func (it *Item) ListChangedPaths() (paths []string) {

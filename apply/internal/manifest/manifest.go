@@ -42,6 +42,15 @@ func ReplacesPods(k api.Kind) bool {
 	return slices.Contains([]string{api.Deployment.Kind, api.DaemonSet.Kind, api.StatefulSet.Kind}, k.Kind) && k.Group == api.Deployment.Group
 }
 
+// DeclaresCanary reports whether a document, which may be zero, declares a canary.
+func DeclaresCanary(doc object.Object) bool {
+	if doc.IsZero() {
+		return false
+	}
+	_, ok := doc.Meta().Annotations[api.AnnotationCanary]
+	return ok
+}
+
 // CompareKeys orders keys by group, kind, namespace and name.
 func CompareKeys(a, b object.Key) int {
 	return cmp.Or(

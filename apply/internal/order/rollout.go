@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/manifest"
 	"github.com/writ-dev/writ/apply/internal/webhook"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
@@ -48,7 +49,6 @@ func orderRollouts(g *graph) (successors []object.Key) {
 		for _, c := range n.nextCalls {
 			r.awaitAnswer(c, map[*node]bool{n: true})
 			r.awaitRepair(c)
-
 		}
 		r.avoidLoops()
 	}
@@ -84,7 +84,7 @@ func (r rollout) awaitAnswer(c call, isVisited map[*node]bool) {
 // awaitRepair lets a workload with a canary wait for the changes of a provider that is down. The
 // canary would otherwise fail, and stop the apply before these changes.
 func (r rollout) awaitRepair(c call) {
-	if r.Desired.IsZero() || r.Desired.Meta().Annotations[api.AnnotationCanary] == "" {
+	if !manifest.DeclaresCanary(r.Desired) {
 		return
 	}
 	if r.isBrokenAlready(c) {
