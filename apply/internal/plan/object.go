@@ -210,10 +210,13 @@ func (o ObjectPlan) MarshalJSON() (_ []byte, err error) {
 
 // IsGenerated reports whether the field is one of the annotations that Writ adds.
 func (c FieldChange) IsGenerated() bool {
-	return slices.ContainsFunc(generatedAnnotations, func(name string) bool {
-		added, _ := c.New.(map[string]any)
-		return strings.HasSuffix(c.Path, api.FieldPath(".annotations", name)) || len(added) == 1 && added[name] != nil
-	})
+	return slices.ContainsFunc(generatedAnnotations, c.IsAnnotation)
+}
+
+// IsAnnotation reports whether the field is the annotation of that name.
+func (c FieldChange) IsAnnotation(name string) bool {
+	added, _ := c.New.(map[string]any)
+	return strings.HasSuffix(c.Path, api.FieldPath(".annotations", name)) || len(added) == 1 && added[name] != nil
 }
 
 // IsWrittenInTemplate reports whether the field is in a pod template, and comes from the user.

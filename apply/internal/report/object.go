@@ -326,18 +326,28 @@ func (p report) describeCause(r plan.Rollout) string {
 	if r.Path != "" {
 		causes = append(causes, r.Path)
 	}
+
+	hasOtherDependencies := false
 	for _, o := range p.Objects {
+		if o.Key != r.Key {
+			continue
+		}
+
 		for _, c := range o.Changes {
-			if o.Key == r.Key && c.IsWrittenInTemplate() && c.Path != r.Path {
+			if c.IsWrittenInTemplate() && c.Path != r.Path {
 				causes = append(causes, c.Path)
 			}
+			hasOtherDependencies = hasOtherDependencies || c.IsAnnotation(api.AnnotationVariables)
 		}
 	}
 
-	switch causes = append(manifest.FormatKeys(r.Sources), causes...); len(causes) {
-	case 0:
+	causes = append(manifest.FormatKeys(r.Sources), causes...)
+	switch {
+	case len(causes) == 0 && hasOtherDependencies:
+		return "its Dependencies change"
+	case len(causes) == 0:
 		return "values that it reads have changed"
-	case 1:
+	case len(causes) == 1:
 		return causes[0] + " changes" + display.FormatPosition(r.Pos)
 	}
 	return display.ListSome(causes) + " change"

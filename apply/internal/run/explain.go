@@ -86,7 +86,7 @@ func (e explainer) explainError() error {
 		return diag.List{{
 			Code:    "INTERRUPTED",
 			Message: fmt.Sprintf("stopped waiting; the change at revision %d remains applied, and the rollout continues", e.journal.Revision()),
-			Hint:    fmt.Sprintf("see 'writ get all -n %s'; apply again to finish it, or %s reverts it", e.plan.Namespace, e.plan.FormatCommand("rollback")),
+			Hint:    fmt.Sprintf("see 'writ get all -n %s%s'; apply again to finish it, or %s reverts it", e.plan.Namespace, e.plan.Target.FormatFlag(), e.plan.FormatCommand("rollback")),
 		}}
 	}
 	return e.err
