@@ -25,14 +25,15 @@ type Departure struct {
 }
 
 // Compare returns the departures between two versions, in the order of their stores' IDs.
-func Compare(before, after []object.Object) (departures []Departure) {
+// early are the objects of before that an unfinished apply has added.
+func Compare(before, after, early []object.Object) (departures []Departure) {
 	old := readVersion(before)
 	if len(old.stores) == 0 {
 		return nil
 	}
 
 	next := readVersion(after)
-	m := matchUses(old, next)
+	m := matchUses(old, next, readVersion(early))
 	for _, id := range slices.Sorted(maps.Keys(old.stores)) {
 		store := old.stores[id]
 		successors := m.listSuccessors(store)

@@ -2,6 +2,7 @@ package custody_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -83,6 +84,7 @@ func buildVersion(t *testing.T, words string, isCompiled bool) (objects []object
 }
 
 // TestCompare requires the same departures from declarations and from their compiled form.
+// An unfinished apply has added the words after a bar.
 func TestCompare(t *testing.T) {
 	for _, c := range []struct{ name, before, after, want string }{
 		{"app renamed", "web.db=own", "site.db=own", "web-db>site-db"},
@@ -107,10 +109,22 @@ func TestCompare(t *testing.T) {
 		{"from a provider", "web.db=outside", "a site.db=a", "db.example.com:1>site-db"},
 		{"provider's consumer renamed", "web.db=outside", "site.db=outside", ""},
 		{"provider's consumer removed", "web.db=outside", "", ""},
+		{"rename resumed beside a new app", "a web.db=a | site.db=a", "a site.db=a job.db=own", ""},
+		{"rename resumed with a new instance", "a web.db=a | site.db=a", "a site.db=a site.more=own", ""},
+		{"rename resumed and moved", "a b web.db=a | site.db=a", "a b site.db=b", "a>site-db"},
+		{"rename given up for another", "a web.db=a | site.db=a", "a shop.db=own", "a>shop-db"},
+		{"first apply resumed with a rename", "a | web.db=a job.db=a", "a site.db=own job.db=a", "a>site-db"},
 	} {
 		for _, isCompiled := range []bool{false, true} {
+			applied, added, _ := strings.Cut(c.before, "|")
+			before := buildVersion(t, applied+added, isCompiled)
+			older := buildVersion(t, applied, isCompiled)
+			early := slices.DeleteFunc(slices.Clone(before), func(o object.Object) bool {
+				return slices.ContainsFunc(older, func(old object.Object) bool { return old.Key() == o.Key() })
+			})
+
 			var got []string
-			for _, d := range custody.Compare(buildVersion(t, c.before, isCompiled), buildVersion(t, c.after, isCompiled)) {
+			for _, d := range custody.Compare(before, buildVersion(t, c.after, isCompiled), early) {
 				text := strings.TrimPrefix(d.Store.String(), "the sql instance ns/")
 				for _, use := range d.Successors {
 					text += ">" + use.Dependency.Name

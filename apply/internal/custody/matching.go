@@ -12,7 +12,7 @@ type matching struct {
 	unexplained []Use
 }
 
-func matchUses(old, next *version) *matching {
+func matchUses(old, next, early *version) *matching {
 	m := &matching{old: old, next: next, continued: map[Use]Use{}}
 	m.unexplained = selectUses(next.uses, func(u Use) bool {
 		_, existed := old.byDependency[u.Dependency]
@@ -31,14 +31,28 @@ func matchUses(old, next *version) *matching {
 	// A new Job that uses the old store must not hide the move of a renamed Deployment, so
 	// only workloads of the same kind are paired.
 	for _, use := range removed {
-		candidates := m.listCandidates(use)
+		candidates := slices.Concat(m.listEarlyCandidates(use, early), m.listCandidates(use))
 		i := slices.IndexFunc(candidates, func(u Use) bool { return u.Store.id == use.Store.id && u.consumer.Kind == use.consumer.Kind })
 		if i >= 0 {
 			m.continued[use] = candidates[i]
 			m.unexplained = selectUses(m.unexplained, func(u Use) bool { return u != candidates[i] })
+			delete(early.byDependency, candidates[i].Dependency)
 		}
 	}
 	return m
+}
+
+// listEarlyCandidates returns the uses that were candidates before an unfinished apply added them.
+func (m *matching) listEarlyCandidates(use Use, early *version) []Use {
+	if _, isEarly := early.byDependency[use.Dependency]; isEarly {
+		return nil
+	}
+
+	return selectUses(m.next.uses, func(u Use) bool {
+		_, isEarly := early.byDependency[u.Dependency]
+		isSuccessor := u.consumer == use.consumer || !m.next.workloads[use.consumer] && early.workloads[u.consumer]
+		return isEarly && isSuccessor
+	})
 }
 
 // listCandidates returns the unexplained uses of the same workload, or of the new workloads if that is gone.

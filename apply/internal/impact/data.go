@@ -103,7 +103,7 @@ func (p *assessor) planLeftData(ctx context.Context, others []object.Object) err
 	}
 
 	before, after := p.listVersions(others)
-	left := compareData(before, after, p.Given)
+	left := compareData(before, after, p.listEarly(), p.Given)
 
 	for _, h := range p.listFormerReleases() {
 		if err := h.LoadPrevious(ctx, p.Cluster.Client); err != nil {
@@ -112,7 +112,7 @@ func (p *assessor) planLeftData(ctx context.Context, others []object.Object) err
 
 		_, after := p.listVersions(nil) // others may include the former release
 		documents := slices.SortedFunc(maps.Values(h.Previous), func(a, b object.Object) int { return manifest.CompareKeys(a.Key(), b.Key()) })
-		left = append(left, compareData(documents, after, p.Given)...)
+		left = append(left, compareData(documents, after, nil, p.Given)...)
 	}
 
 	for _, d := range left {
@@ -142,6 +142,16 @@ func (p *assessor) listVersions(others []object.Object) (before, after []object.
 		}
 	}
 	return before, after
+}
+
+// listEarly returns the objects that an unfinished apply has added ahead of its revision.
+func (p *assessor) listEarly() (early []object.Object) {
+	for _, it := range p.Items {
+		if it.Previous.IsZero() && !it.Live.IsZero() && slices.Contains(p.Record.Spec.Journal.Written, it.Key) {
+			early = append(early, it.Live)
+		}
+	}
+	return early
 }
 
 // isRevived reports whether a document brings back a use or a workload that awaits its deletion.
@@ -185,12 +195,12 @@ func CompareData(before, after *render.Bundle) []plan.LeftData {
 	if before == nil || after == nil {
 		return nil
 	}
-	return compareData(slices.Collect(manifest.All(before)), slices.Collect(manifest.All(after)), after)
+	return compareData(slices.Collect(manifest.All(before)), slices.Collect(manifest.All(after)), nil, after)
 }
 
 // compareData takes its advice from next, which has the documents of after before compiling.
-func compareData(before, after []object.Object, next *render.Bundle) (left []plan.LeftData) {
-	for _, d := range custody.Compare(before, after) {
+func compareData(before, after, early []object.Object, next *render.Bundle) (left []plan.LeftData) {
+	for _, d := range custody.Compare(before, after, early) {
 		var moves []string
 		for _, use := range d.Successors {
 			moves = append(moves, fmt.Sprintf("Dependency %s uses %s", use.Dependency.Name, use.Store))
