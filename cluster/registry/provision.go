@@ -104,7 +104,7 @@ func (t *tx) provisionTarget(o *outcome, isProvisioned map[object.Key]bool) erro
 		return nil
 	case isChanged && declared.Source() == o.key:
 		return t.provisionClosure(declared)
-	case isChanged:
+	case isChanged && !t.overrulesDeletion(declared):
 		return t.joinInstance(o.key, declared)
 	}
 	_, err := t.updateInstance(declared)
@@ -168,6 +168,13 @@ func (t *tx) keepReplacedData(dependency object.Key) error {
 	status.Instance.DeleteData = false
 	stored, _ := t.get(api.OfferKind.Key(was.Namespace, name))
 	return t.stageStatus(stored, status)
+}
+
+// overrulesDeletion reports whether keepReplacedData has retained the claims of an instance against
+// its deletionPolicy. That ends when the instance gets a consumer again.
+func (t *tx) overrulesDeletion(d *access.Declaration) bool {
+	offer := access.FindOffer(view{t}, d.Namespace, d.Name)
+	return d.DeletesData() && offer != nil && offer.Status.Instance != nil && !offer.Status.Instance.DeleteData
 }
 
 // listProvisionedWorkloads returns the workloads that the transaction writes although
