@@ -141,6 +141,16 @@ func (p *assessor) listVersions(others []object.Object) (before, after []object.
 			after = append(after, next)
 		}
 	}
+
+	// Hooks are no items, and may be consumers.
+	for _, h := range p.Hooks {
+		if k := h.Object.Key(); manifest.IsJobOrPod(k) {
+			after = append(after, h.Object)
+			if old := p.Record.Previous[k]; !old.IsZero() {
+				before = append(before, old)
+			}
+		}
+	}
 	return before, after
 }
 
