@@ -3,6 +3,7 @@ package apply_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -64,4 +65,36 @@ func TestNoRetryKeepsHookThatFailsBetweenReads(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestHookThatAnotherApplyStartsMakesPlanStale(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		documents := bundle(t, configMap("a", "v", "1"), buildHookJob("migrate", "pre-install"))
+		options := apply.CommitOptions{Deadline: time.Now()}
+
+		client := hookRival{Client: w.user, start: func() {
+			if err := execute(t.Context(), w.user, w.plan(documents), options); findStatus(err) != apply.Pending {
+				t.Errorf("the other apply got %v, want a running hook", err)
+			}
+		}}
+
+		err := execute(t.Context(), client, w.plan(documents), options)
+		if findStatus(err) != apply.Stale || !strings.Contains(formatError(err), "was started by another apply") {
+			t.Errorf("got %s, want a stale plan", formatError(err))
+		}
+	})
+}
+
+// hookRival calls start just before it creates a Job.
+type hookRival struct {
+	api.Client
+	start func()
+}
+
+func (c hookRival) Transact(ctx context.Context, t api.Transaction) (*api.TransactionResult, error) {
+	if op := t.Operations[0]; !t.DryRun && op.Action == api.ActionCreate && api.Job.Is(op.Object) {
+		c.start()
+	}
+	return c.Client.Transact(ctx, t)
 }

@@ -6,8 +6,11 @@ import (
 	"fmt"
 	"slices"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	"github.com/writ-dev/writ/apply/converge"
 	"github.com/writ-dev/writ/apply/internal/hook"
+	"github.com/writ-dev/writ/apply/internal/journal"
 	"github.com/writ-dev/writ/apply/internal/manifest"
 	"github.com/writ-dev/writ/apply/internal/plan"
 	"github.com/writ-dev/writ/apply/internal/request"
@@ -70,6 +73,9 @@ func (h *hookStep) startHook(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	err = h.send(ctx, api.Operation{Action: api.ActionCreate, Object: doc, FieldManager: api.ManagerApply})
+	if apierrors.IsAlreadyExists(err) {
+		return false, &journal.StaleError{Moved: []journal.Moved{{Key: h.Key, What: "was started by another apply"}}}
+	}
 	return err == nil, err
 }
 
