@@ -137,6 +137,7 @@ func testServerBehaviours(t *testing.T, kubeconfig string) {
 	}
 	t.Run("history-first", func(t *testing.T) { testHistoryComesFirst(newSide(t, kubeconfig, apply.Kube, "history-first")) })
 	t.Run("concurrent", func(t *testing.T) { testConcurrentWrites(newSide(t, kubeconfig, apply.Kube, "concurrent")) })
+	t.Run("appearing", func(t *testing.T) { testObjectAppears(newSide(t, kubeconfig, apply.Kube, "appearing")) })
 	t.Run("crd-lists", func(t *testing.T) { testCRDsAreNotListed(newSide(t, kubeconfig, apply.Kube, "crd-lists")) })
 }
 
@@ -184,6 +185,33 @@ func testConcurrentWrites(s *side) {
 		if got := direct.listObjects()[api.Service.Key(s.options.Namespace, "a")].Meta().Labels["by"]; got != c.want || (err == nil) != (c.want == "writ") {
 			s.t.Errorf("after %s: label %q, want %q; error %v", c.body, got, c.want, err)
 		}
+	}
+}
+
+// testObjectAppears creates an object with another immutable field between a plan's read and its
+// dry run, as the second half of a replacement does.
+func testObjectAppears(s *side) {
+	const doc = `{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: $NS}, immutable: true, data: {by: %s}}`
+	_, err := s.applyYAML(`{apiVersion: v1, kind: ConfigMap, metadata: {name: b, namespace: $NS}}`)
+	s.must(err)
+
+	direct := *s
+	interfere := sync.OnceFunc(func() {
+		if _, err := direct.applyYAML(fmt.Sprintf(doc, "other")); err != nil {
+			s.t.Error(err)
+		}
+	})
+	s.connectThrough(func(r *http.Request) int {
+		if r.URL.Query().Has("dryRun") && strings.HasSuffix(r.URL.Path, "/a") {
+			interfere()
+		}
+		return 0
+	})
+
+	plan, err := s.applyYAML(fmt.Sprintf(doc, "writ"))
+	s.must(err)
+	if got := plan.Objects[0].Action; got != apply.Replace {
+		s.t.Errorf("got the action %s, want a replacement", got)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/writ-dev/writ/apply/internal/holding"
 	"github.com/writ-dev/writ/apply/internal/plan"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/apply/internal/transact"
 	"github.com/writ-dev/writ/apply/internal/usage"
 	"github.com/writ-dev/writ/cluster/api"
@@ -63,7 +64,7 @@ func (p *validator) revise(ctx context.Context, t *trial, refused error) error {
 	case p.planReplacements(refused, t):
 		replaced := slices.DeleteFunc(p.ListObjects(), func(o plan.ObjectPlan) bool { return o.Action != plan.Replace })
 		return usage.CheckStorageUnused(ctx, p.Cluster.Client, replaced)
-	case transact.IsMoved(refused):
+	case transact.IsMoved(refused), p.hasOtherObject(ctx, refused, t):
 		return fmt.Errorf("%w: %w", plan.ErrMoved, refused)
 	}
 
@@ -74,6 +75,22 @@ func (p *validator) revise(ctx context.Context, t *trial, refused error) error {
 		return cmp.Or(err, t.Explain(refused))
 	}
 	return nil
+}
+
+// hasOtherObject reports whether a refused object was created or replaced after the plan read it.
+// On Kubernetes, the dry run of a creation is then validated as an update.
+func (p *validator) hasOtherObject(ctx context.Context, refused error, t *trial) bool {
+	for it, c := range t.listRefused(refused) {
+		if c.Code != api.CodeImmutable {
+			continue
+		}
+
+		live, _ := request.Get(ctx, p.Cluster.Client, it.Key) // without an answer, the refusal stands
+		if !live.IsZero() && (it.Live.IsZero() || live.Meta().UID != it.Live.Meta().UID) {
+			return true
+		}
+	}
+	return false
 }
 
 // trial is the transaction of a dry run.
