@@ -97,7 +97,7 @@ clientset: kubectl ## Test with client-go's clientset, informers and elector, an
 	$(call runSuites,clientset) -timeout 40m
 
 .PHONY: system
-system: kubectl released ## Run the containerd, multi-node and kill tests (containerd needs root).
+system: kubectl released $(BIN)/tools/bin/helm ## Run the containerd, multi-node and kill tests (needs micromamba; containerd needs root).
 	$(call runSuites,system) -timeout 40m -parallel 3
 
 # bin/writ-COMMIT is the binary of a commit on a local branch. It is installed as the CI templates do it,

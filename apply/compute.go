@@ -140,6 +140,7 @@ func (o Options) buildDesiredOptions() desired.Options {
 	d.FormerReleases = o.FormerReleases
 	d.HasMover = o.Mover != nil
 	d.IsSynced = o.IsSynced
+	d.Restarted = o.restarted
 	return d
 }
 
@@ -147,7 +148,7 @@ func (o Options) buildChangeOptions() change.Options {
 	c := change.Options{
 		ForceFields: o.ForceFields, IgnoreFields: o.IgnoreFields, RevertAdditions: o.RevertAdditions, ListsDefaulted: o.Defaulted,
 		KeepData: o.KeepData, PruneClaims: o.PruneClaims, Orphan: o.Orphan, KeepRevisions: o.KeepRevisions, Mover: o.Mover,
-		Kept: o.kept, Orphaned: o.orphaned, Restarted: o.restarted, By: o.By, TrustHistory: o.TrustHistory,
+		Kept: o.kept, Orphaned: o.orphaned, By: o.By, TrustHistory: o.TrustHistory,
 	}
 	if o.Undoes != nil {
 		c.Undoes = &o.Undoes.Plan
@@ -165,7 +166,7 @@ func Compute(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*P
 	if o.Release == "" {
 		return nil, errors.New("plan: the release has no name")
 	}
-	if err := b.CheckDecrypted(); err != nil {
+	if err := cmp.Or(b.CheckDecrypted(), b.CheckCharts()); err != nil {
 		return nil, err
 	}
 
@@ -257,6 +258,7 @@ func (p *Plan) assemble(ctx context.Context, changes *change.Set, course *schedu
 		Others: handover.Records, Rename: handover.Rename, IsDeletion: o.Forget, Waiver: o.Waiver,
 	}
 
+	p.Probe = changes.PlanProbe()
 	p.protect(changes.FindUnprotected(), changes.Record.Object)
 	if changes.Renamed != nil {
 		p.protect(changes.FindUnprotected(), changes.Renamed.Object)

@@ -50,7 +50,7 @@ func TestDefaultsJoinTheNextRealChange(t *testing.T) {
 			template, _ := api.PodTemplate(w.get(api.Deployment.Key("default", "web")))
 			main := template.Spec.Containers[0]
 			for what, isSet := range map[string]bool{
-				"drain": main.Lifecycle != nil, "readiness": main.ReadinessProbe != nil, "restart": template.Annotations[api.AnnotationValuesDigest] != "",
+				"drain": main.Lifecycle != nil, "readiness": main.ReadinessProbe != nil,
 			} {
 				if isSet != c.restarts {
 					t.Errorf("it has the default %s: %t, want %t", what, isSet, c.restarts)

@@ -1,12 +1,13 @@
 package apply_test
 
 import (
-	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/internal/plan"
+	"github.com/writ-dev/writ/cluster/reference"
 )
 
 func TestHookGetsChangedConfiguration(t *testing.T) {
@@ -23,10 +24,13 @@ func TestHookGetsChangedConfiguration(t *testing.T) {
 	w.apply(bundle(t, listDocuments("1")...))
 	p := w.plan(bundle(t, listDocuments("2")...))
 
-	if got := fmt.Sprint(listWritten(p.FindStep(plan.StepWrite, apply.PhasePrepare))); got != "[ConfigMap default/own]" {
-		t.Errorf("%s precedes the hook, want only its own ConfigMap", got)
-	}
-	if !strings.Contains(fmt.Sprint(p.Warnings), "runs with the old values of ConfigMap default/shared") {
-		t.Errorf("the warnings are %q", p.Warnings)
+	// The running pods keep the shared ConfigMap as it is.
+	early := listWritten(p.FindStep(plan.StepWrite, apply.PhasePrepare))
+	migrate := p.FindStep(plan.StepHooks, apply.PhasePre).Hooks[0].Object
+	for _, r := range reference.ListDataSources(migrate) {
+		i := slices.IndexFunc(p.Objects, func(o apply.ObjectPlan) bool { return o.Key == r.Target })
+		if !slices.Contains(early, r.Target) || r.Target.Name == "shared" || !strings.Contains(string(p.Objects[i].Object.JSON()), `"k":"2"`) {
+			t.Errorf("the hook reads %s, and %s precede it", r.Target, early)
+		}
 	}
 }

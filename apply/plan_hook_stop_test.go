@@ -254,7 +254,7 @@ func TestRollbackDoesNotCallStoppedHookRunning(t *testing.T) {
 	w.apply(bundle(t, configMap("a", "v", "1")))
 
 	plan := w.plan(bundle(t, configMap("a", "v", "2"), buildHookJob("migrate", "post-upgrade")))
-	options := apply.CommitOptions{Timeout: time.Millisecond, Rollback: &apply.RollbackOptions{Timeout: time.Minute}}
+	options := apply.CommitOptions{Timeout: time.Second, Rollback: &apply.RollbackOptions{Timeout: time.Minute}} // the ConfigMap must be seen ready
 
 	err := execute(t.Context(), w.user, plan, options)
 	if findResult(err).Rollback == nil || findResult(err).Hook.Name == "" {

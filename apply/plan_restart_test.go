@@ -1,11 +1,16 @@
 package apply_test
 
 import (
+	"context"
 	"encoding/base64"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/api"
@@ -92,7 +97,8 @@ func TestRestartDoesNotDependOnTheValue(t *testing.T) {
 		for _, o := range w.plan(bundleTokenReaders(t, value)).Objects {
 			if o.Action == apply.Update {
 				template, _ := api.PodTemplate(o.Object)
-				changes += fmt.Sprintln(o.Object.Meta().Annotations, template)
+				encoded, _ := json.Marshal(template)
+				changes += fmt.Sprintln(o.Object.Meta().Annotations, string(encoded))
 			}
 		}
 		return changes
@@ -100,7 +106,7 @@ func TestRestartDoesNotDependOnTheValue(t *testing.T) {
 
 	one := planVersions("second")
 	other := planVersions("third")
-	if one != other || !strings.Contains(one, api.AnnotationSecretVersions) {
+	if one != other || !strings.Contains(one, "token-writ-") {
 		t.Errorf("two values give\n%s\nand\n%s", one, other)
 	}
 }
@@ -130,17 +136,29 @@ func TestSavedPlanRestartsReaders(t *testing.T) {
 	w.expectSettled(next)
 }
 
+// oneWriteClient commits only one transaction.
+type oneWriteClient struct {
+	api.Client
+	hasWritten bool
+}
+
+func (c *oneWriteClient) Transact(ctx context.Context, t api.Transaction) (*api.TransactionResult, error) {
+	if c.hasWritten {
+		return nil, errors.New("the client has stopped")
+	}
+	c.hasWritten = !t.DryRun
+	return c.Client.Transact(ctx, t)
+}
+
 func TestResumedApplyRestartsReaders(t *testing.T) {
 	w := newWorld(t)
-	w.apply(bundleTokenReaders(t, "first"))
+	w.apply(bundle(t, formatToken("first"), deployment("web", "web:1", readsToken), deployment("api", "api:1", readsOtherKey)))
 
 	// The apply stops after it has written the Secret.
-	next := bundleTokenReaders(t, "second")
-	interrupted := w.plan(next)
-	i := slices.IndexFunc(interrupted.Objects, func(o apply.ObjectPlan) bool { return o.Key == tokenKey })
-	write := api.Operation{Action: api.ActionApply, FieldManager: api.ManagerApply, Object: interrupted.Objects[i].Object}
-	if _, err := w.user.Transact(t.Context(), api.Transaction{Operations: []api.Operation{write}}); err != nil {
-		t.Fatal(err)
+	early := annotateDocument(formatToken("second"), "argocd.argoproj.io/sync-wave", "-1")
+	next := bundle(t, early, deployment("web", "web:1", readsToken), deployment("api", "api:1", readsOtherKey))
+	if _, err := applyWithoutWait(t.Context(), &oneWriteClient{Client: w.user}, w.plan(next), apply.CommitOptions{}); err == nil {
+		t.Fatal("the apply has not stopped")
 	}
 
 	resumed := w.apply(next)
@@ -176,60 +194,95 @@ func TestRestoredSecretAddsNoRevision(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	expectRestarts(t, p, "web")
+	expectRestarts(t, p) // its reader has a copy
 	if p.Record == nil || !p.Record.Amends {
 		t.Error("correcting drift adds a revision")
 	}
 }
 
-func TestRollbackRestartsOnlyForRestoredValues(t *testing.T) {
-	w := newWorld(t)
-	release := func(token, setting string) *render.Bundle {
-		return bundle(t, formatToken(token), configMap("settings", "k", setting),
-			deployment("web", "web:1", readsToken), deployment("api", "api:1", readsSettings))
-	}
-	w.apply(release("first", "1"))
-	expectRestarts(t, w.apply(release("second", "2")), "api", "web")
+// readToken returns the value that the pods of web start with.
+func (w *world) readToken() string {
+	w.t.Helper()
 
-	p, err := apply.ComputeRollback(t.Context(), w.user, 1, apply.Options{Release: "app"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	expectRestarts(t, p, "api")
-
-	w.commitPlan(p, nil)
-	w.expectSettled(release("second", "1"))
+	template, _ := api.PodTemplate(w.get(api.Deployment.Key("default", "web")))
+	key := template.Spec.Containers[0].Env[0].ValueFrom.SecretKeyRef
+	secret, err := api.Decode[corev1.Secret](w.get(api.Secret.Key("default", key.Name)))
+	w.check(err)
+	return string(secret.Data[key.Key])
 }
 
-func TestRestartFollowsTheWriteOfTheValue(t *testing.T) {
+func TestRollbackGivesPodsTheValuesOfTheirVersion(t *testing.T) {
+	w := newWorld(t)
+	for _, key := range []string{"one", "two", "three"} {
+		rename := strings.NewReplacer(`"value":`, `"`+key+`":`, `"key":"value"`, `"key":"`+key+`"`).Replace
+		w.apply(bundle(t, rename(formatToken(key)), deployment("web", "web:1", rename(readsToken)), deployment("api", "api:1", readsOtherKey)))
+	}
+
+	for i, want := range []string{"one", "two", "three"} {
+		p, err := apply.ComputeRollback(t.Context(), w.user, int64(i+1), apply.Options{Release: "app"})
+		w.check(err)
+		expectRestarts(t, p, "web")
+
+		w.commitPlan(p, nil)
+		if got := w.readToken(); got != want || strings.Contains(fmt.Sprint(p.Warnings), "will not start") {
+			t.Errorf("revision %d has the token %q and the warnings %q, want %q", i+1, got, p.Warnings, want)
+		}
+	}
+}
+
+func TestCopiesExpireWithTheHistory(t *testing.T) {
+	w := newWorld(t)
+	for i := range 14 {
+		w.apply(bundleTokenReaders(t, fmt.Sprint("value-", i)))
+	}
+
+	secrets, err := w.user.List(t.Context(), api.Secret, api.ListOptions{Namespace: "default"})
+	w.check(err)
+	if got := len(secrets.Items); got != 11 {
+		t.Errorf("got %d Secrets, want the original and a copy for each of 10 revisions", got)
+	}
+}
+
+func TestCanaryTestsNewValues(t *testing.T) {
+	for _, wave := range []string{"-1", "0", "1"} {
+		w := newWorld(t)
+		w.apply(bundle(t, formatToken("first"), deployment("web", "web:1", readsToken)))
+
+		token := annotateDocument(formatToken("second"), "argocd.argoproj.io/sync-wave", wave)
+		p := w.plan(bundle(t, token, annotateDocument(deployment("web", "web:2", readsToken), api.AnnotationCanary, "{}")))
+
+		if !p.HasCanaries() || len(p.Warnings) > 0 {
+			t.Errorf("wave %s: got the canary %t and the warnings %q", wave, p.HasCanaries(), p.Warnings)
+		}
+	}
+}
+
+func TestWhatRestartsAReader(t *testing.T) {
+	const mount = `,"volumeMounts":[{"name":"m","mountPath":"/m"}]}],"volumes":[{"name":"m","configMap":{"name":"NAME"}`
+	mounts := func(name string) string { return deployment("web", "web:1", strings.Replace(mount, "NAME", name, 1)) }
+	readsLive := deployment("web", "web:1", strings.Replace(readsSettings, "settings", "live", 1))
+
 	for name, c := range map[string]struct {
-		image, wave string
-		isCanary    bool
-		want        string
+		reader string
+		want   []string
 	}{
-		"value alone":     {"web:1", "0", false, "has no canary, because the pods of a canary would keep the old values of Secret default/token"},
-		"value and image": {"web:2", "0", false, "its pods change together with their values"},
-		"earlier wave":    {"web:2", "-1", true, ""},
-		"later wave":      {"web:1", "1", false, "Secret default/token changes in a later wave than Deployment.apps default/web"},
+		"variable":      {deployment("web", "web:1", readsToken), []string{"web"}},
+		"other key":     {deployment("web", "web:1", readsOtherKey), nil},
+		"envFrom":       {deployment("web", "web:1", readsSettings), []string{"web"}},
+		"mount":         {mounts("settings"), []string{"web"}},
+		"live mount":    {mounts("live"), nil},
+		"live variable": {readsLive, []string{"web"}},
+		"skipped":       {annotateDocument(mounts("settings"), api.AnnotationSkipDefaults, "restart"), nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			release := func(value, image string) *render.Bundle {
-				token := annotateDocument(formatToken(value), "argocd.argoproj.io/sync-wave", c.wave)
-				web := annotateDocument(deployment("web", image, readsToken), api.AnnotationCanary, "{}")
-				return bundle(t, token, web)
+			release := func(value string) *render.Bundle {
+				live := annotateDocument(configMap("live", "k", value), api.AnnotationConfigUpdate, api.ConfigUpdateLive)
+				return bundle(t, formatToken(value), configMap("settings", "k", value), live, c.reader)
 			}
+
 			w := newWorld(t)
-			w.apply(bundle(t, formatToken("first"), deployment("web", "web:1", readsToken)))
-
-			p, err := apply.Compute(t.Context(), w.user, release("second", c.image), apply.Options{Release: "app"})
-
-			got := fmt.Sprint(err)
-			if err == nil {
-				got = strings.Join(p.Warnings, "\n")
-			}
-			if isCanary := err == nil && p.HasCanaries(); isCanary != c.isCanary || !strings.Contains(got, c.want) || (c.want == "" && got != "") {
-				t.Errorf("got the canary %t and %q, want %t and %q", isCanary, got, c.isCanary, c.want)
-			}
+			w.apply(release("first"))
+			expectRestarts(t, w.plan(release("second")), c.want...)
 		})
 	}
 }
@@ -265,7 +318,7 @@ func TestExportRestartsReaders(t *testing.T) {
 		}
 	}
 
-	if _, warnings := export("first", ""); len(warnings) != 1 || !strings.Contains(warnings[0], "--seed-file") {
+	if _, warnings := export("first", ""); !strings.Contains(fmt.Sprint(warnings), "--seed-file") {
 		t.Errorf("without a seed, the warnings are %q", warnings)
 	}
 }

@@ -260,6 +260,7 @@ func (p *Plan) computeFromInput(ctx context.Context, c api.Client, commit Commit
 	}
 	o.from.KnownOrigins = &in.Origins
 	o.from.HasDefaults = p.file.Input == nil
+	o.from.IsCompiled = p.file.Input == nil
 	return Compute(ctx, c, b, o)
 }
 

@@ -188,12 +188,12 @@ func TestRestartNamesItsCause(t *testing.T) {
 	}
 
 	p := w.plan(bundle(t, web("web:1", "settings"), configMap("settings", "k", "2")))
-	if text := printPlan(t, p); !strings.Contains(text, "because ConfigMap") || strings.Contains(text, api.AnnotationValuesDigest) {
+	if text := printPlan(t, p); !strings.Contains(text, "because ConfigMap") || strings.Contains(text, "-> settings-writ-") {
 		t.Errorf("got the plan:\n%s", text)
 	}
 
 	p.ShowsDetails = true
-	if text := printPlan(t, p); !strings.Contains(text, api.AnnotationValuesDigest) {
+	if text := printPlan(t, p); !strings.Contains(text, "-> settings-writ-") {
 		t.Errorf("got the details:\n%s", text)
 	}
 }

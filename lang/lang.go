@@ -99,6 +99,8 @@ type Result struct {
 	InputUsage InputUsage `json:"inputUsage,omitzero"`
 	// Warnings are about what an external tool drops from its input or output.
 	Warnings diag.List `json:"warnings,omitempty"`
+	// ChartNeeds is set for a program that is a chart.
+	ChartNeeds ChartNeeds `json:"chartNeeds,omitzero"`
 	// ChartObjects are the objects that name no namespace, of the charts that a Jsonnet program
 	// has rendered for a namespace.
 	ChartObjects []ChartObject `json:"chartObjects,omitempty"`

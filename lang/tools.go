@@ -55,8 +55,42 @@ type HelmSettings struct {
 	// IsUpgrade is .Release.IsUpgrade, and the opposite of .Release.IsInstall.
 	IsUpgrade bool `json:"isUpgrade,omitempty"`
 
+	// Live is set if the chart is rendered for a plan.
+	Live *LiveChart `json:"live,omitempty"`
+
 	SkipCRDs             bool `json:"skipCRDs,omitempty"`
 	SkipSchemaValidation bool `json:"skipSchemaValidation,omitempty"`
+}
+
+// LiveChart has what a chart needs of a cluster and of the user's keys. It must not be cached or printed.
+type LiveChart struct {
+	// Objects has the JSON of each object or list by its [Lookup], and "{}" for one that does not exist.
+	Objects map[string]string `json:"objects"`
+	// Plaintexts has the values that SOPS has encrypted, by their ciphertexts.
+	Plaintexts map[string]string `json:"plaintexts,omitempty"`
+}
+
+// Lookup has the arguments of Helm's function of that name: an API version, a kind, a namespace and a name.
+type Lookup [4]string
+
+// String returns the key in LiveChart.Objects.
+func (l Lookup) String() string { return strings.Join(l[:], "|") }
+
+// ParseLookup is the inverse of String.
+func ParseLookup(text string) (l Lookup) {
+	copy(l[:], strings.SplitN(text, "|", len(l)))
+	return l
+}
+
+// CodeLookup is the code of the error by which a chart asks for the [Lookup] in Diagnostic.Object.
+const CodeLookup = "TOOL008"
+
+// ChartNeeds says what a rendering without a [LiveChart] lacks.
+type ChartNeeds struct {
+	// LooksUp says that a template calls lookup, which has found nothing.
+	LooksUp bool `json:"looksUp,omitempty"`
+	// HasUnknowns says that the values which the chart generates, or which are encrypted, are [Unknown].
+	HasUnknowns bool `json:"hasUnknowns,omitempty"`
 }
 
 // IsRemote reports whether the chart is in a repository.

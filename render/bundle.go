@@ -55,8 +55,12 @@ type Bundle struct {
 	// KnownSecretInputs name the inputs that AllOptions.ClassifyInputs has found in a
 	// Secret, and that do not look public.
 	KnownSecretInputs []string
+	// SecretValues are what charts got from encrypted values and from the Secrets of a cluster. Output must hide them.
+	SecretValues []string
 	// Warnings name dropped and unused values.
 	Warnings diag.List
+	// DescribesRelease is that of the project. Without it, another tool may deploy the documents.
+	DescribesRelease bool
 	// Kubernetes has the project's settings for that target, or is nil.
 	Kubernetes *Kubernetes
 	// Unprotected is the result of [Project.FindUnprotected] for the bundle's environment.
@@ -73,6 +77,9 @@ type RenderedChart struct {
 	Name string
 	// KubeVersion is empty for Helm's default.
 	KubeVersion string
+	lang.ChartNeeds
+	// Objects are the chart's documents.
+	Objects []object.Key `json:",omitempty"`
 }
 
 // WithDocuments returns a copy with documents that are derived from b's, in apply

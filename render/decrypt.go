@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -92,6 +93,39 @@ func (b *Bundle) Decrypt(ctx context.Context, o DecryptOptions) (*Bundle, error)
 		}
 		return base64.StdEncoding.EncodeToString(data), nil
 	})
+}
+
+// CheckCharts returns an error if a chart has values that only a plan can supply.
+func (b *Bundle) CheckCharts() error {
+	for _, chart := range b.Charts {
+		if chart.HasUnknowns {
+			return diag.List{{
+				Code: "TOOL004", Message: "the chart " + chart.Name + " generates values or has encrypted ones, so only 'writ plan' and 'writ apply' can complete it",
+				Hint: "to print or convert it, set those in plain values, or name an existing Secret there; 'writ diff' shows them as " + lang.Unknown,
+			}}
+		}
+	}
+	return nil
+}
+
+// DecryptValues returns the plaintexts of all SOPS files that b was rendered from, by their ciphertexts.
+// findKeys, unless it is nil, supplies o.AgeKeys if there are any.
+func (b *Bundle) DecryptValues(ctx context.Context, o DecryptOptions, findKeys func() ([]string, error)) (plaintexts map[string]string, err error) {
+	plaintexts = map[string]string{}
+	for _, file := range findSOPSFiles(b.Reads, o) {
+		if findKeys != nil {
+			if o.AgeKeys, err = findKeys(); err != nil {
+				return nil, err
+			}
+		}
+
+		decrypted, err := file.Decrypt(ctx, o.AgeKeys)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(plaintexts, decrypted)
+	}
+	return plaintexts, nil
 }
 
 // CheckDecryptable returns an error for each Secret that Decrypt would reject whatever

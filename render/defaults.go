@@ -20,12 +20,11 @@ const (
 )
 
 // WithDefaults returns a copy whose long-running workloads have Writ's defaults: those behind a
-// Service drain and get a readiness check, and all restart for new ConfigMap and Secret values.
+// Service drain and get a readiness check.
 // b must have all documents of a release. A workload that has been through it stays as it is,
 // and the Digest stays that of the sources. With an error, the result is b.
 func (b *Bundle) WithDefaults() (*Bundle, error) {
 	services := sync.OnceValue(func() serviceIndex { return indexServices(b.Documents) })
-	sources := sync.OnceValue(func() dataSources { return indexDataSources(b.Documents) })
 
 	result := *b
 	result.Documents = slices.Clone(b.Documents)
@@ -40,10 +39,6 @@ func (b *Bundle) WithDefaults() (*Bundle, error) {
 		tree := d.Object.Tree()
 		template := reference.Node{Value: tree}.Get("spec.template")
 		services().addServingDefaults(d.Object, template)
-		if !skipsDefault(d.Object, defaultRestart) {
-			sources().addValuesDigest(d.Object, template)
-		}
-
 		d.Origin.Written = d.Object
 		var err error
 		if d.Object, err = object.FromTree(tree); err != nil {
@@ -76,9 +71,6 @@ func (d Document) WithholdDefaults(previous object.Object) (object.Object, error
 		name := container.Text("name")
 		restoreServingDefaults(d.Object, container, findContainer(written, name), findContainer(old, name))
 	}
-	if old.Get("metadata.annotations").Member(api.AnnotationValuesDigest).Value == nil {
-		removeValuesDigest(template, written)
-	}
 	return object.FromTree(tree)
 }
 
@@ -94,6 +86,11 @@ func findContainer(template reference.Node, name string) reference.Node {
 // isLongRunning reports whether a workload replaces its pods when their template changes.
 func isLongRunning(o object.Object) bool {
 	return api.Deployment.Is(o) || api.StatefulSet.Is(o) || api.DaemonSet.Is(o)
+}
+
+// RestartsForValues reports whether a workload replaces its pods for new ConfigMap and Secret values.
+func RestartsForValues(o object.Object) bool {
+	return isLongRunning(o) && !skipsDefault(o, defaultRestart)
 }
 
 func listSkippedDefaults(workload object.Object) []string {

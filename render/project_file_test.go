@@ -62,6 +62,7 @@ cue: whole
 kubernetes:
   dependencies: enforce
   hosts: cilium
+  probeImage: mirror.example/busybox:1
   clusterCIDRs: [10.0.0.0/8]
   dns: kube-system/kube-dns
   gateway: edge/public/https

@@ -74,7 +74,10 @@ func Collect(o Options, language Language, result *lang.Result) (*Bundle, error)
 		b.Warnings = append(b.Warnings, findEncryptedFiles(docs)...)
 	}
 	if language == Helm {
-		b.Charts = []RenderedChart{{Name: cmp.Or(o.Settings.Helm.Remote.Name, o.Entry), KubeVersion: o.Settings.Helm.KubeVersion}}
+		b.Charts = []RenderedChart{{Name: cmp.Or(o.Settings.Helm.Remote.Name, o.Entry), KubeVersion: o.Settings.Helm.KubeVersion, ChartNeeds: result.ChartNeeds}}
+		for _, d := range docs {
+			b.Charts[0].Objects = append(b.Charts[0].Objects, d.Object.Key())
+		}
 	}
 	b.presumeSecretInputs()
 	return b, err

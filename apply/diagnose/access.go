@@ -18,6 +18,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/chartaccess"
 )
 
 // LiveAccess is what a Kubernetes cluster allows and has observed, as far as the user may read it.
@@ -105,14 +106,17 @@ func (a *LiveAccess) FindUnenforcedRelease(policy object.Object) string {
 		return ""
 	}
 
-	isolation := a.Objects[lower.FindDefaultPolicyKey(policy)]
-	if isolation.IsZero() {
-		return ""
+	for _, isolation := range a.Objects {
+		if lower.IsDefaultPolicy(isolation) && isOfSameRelease(isolation, policy) {
+			marked, _ := record.ReadMark(isolation) // an object outside its release's namespace has a mark
+			return cmp.Or(marked, policy.Namespace()+"/"+lower.FindPolicyRelease(policy))
+		}
 	}
+	return ""
+}
 
-	// An object outside its release's namespace has a mark, and so has this policy after a rename.
-	marked, _ := record.ReadMark(isolation)
-	return cmp.Or(marked, policy.Namespace()+"/"+lower.FindPolicyRelease(policy))
+func isOfSameRelease(policy, other object.Object) bool {
+	return policy.Namespace() == other.Namespace() && lower.FindPolicyRelease(policy) == lower.FindPolicyRelease(other)
 }
 
 // ListRolloutPolicies returns those that an apply has left in a release.
@@ -137,22 +141,24 @@ func OpensPods(policy object.Object) bool { return lower.FindBackendNamespace(po
 // PredictEnforced returns a copy of a in which a release's documents are applied with
 // kubernetes.dependencies set to enforce. It has the limits of an offline compilation.
 func (a *LiveAccess) PredictEnforced(b *render.Bundle, release string) *LiveAccess {
-	options := desired.AddSettings(lower.Options{Release: a.findPodLabel(b, release)}, b)
+	getLive := func(k object.Key) (object.Object, error) { return a.Objects[k], nil }
+	options := desired.AddSettings(lower.Options{Release: release, GetLive: getLive, GetPrevious: getLive, GetService: getLive}, b)
 	options.Settings.Dependencies = render.DependenciesEnforce
+	b, _ = chartaccess.Add(b)                           // a plan reports its error
 	documents, _ := lower.Predict(b.Documents, options) // what does not compile stays closed
 
-	workloads := map[string]object.Object{} // one of each namespace
+	defaults := map[string]object.Object{} // one live policy of each namespace
 	for _, d := range documents {
-		if lower.FindRelease(d.Object) != "" {
-			workloads[d.Object.Namespace()] = d.Object
+		if isolation := lower.FindDefaultPolicy(a.Objects, a.Objects[d.Object.Key()]); !isolation.IsZero() {
+			defaults[isolation.Namespace()] = isolation
 		}
 	}
 
 	predicted := *a
 	predicted.Objects = maps.Clone(a.Objects)
 	maps.DeleteFunc(predicted.Objects, func(k object.Key, o object.Object) bool {
-		workload, ok := workloads[k.Namespace]
-		return ok && lower.IsPolicyOf(o, workload)
+		isolation, ok := defaults[k.Namespace]
+		return ok && lower.IsPolicy(o) && isOfSameRelease(isolation, o)
 	})
 	for _, d := range documents {
 		predicted.Objects[d.Object.Key()] = d.Object
@@ -165,19 +171,11 @@ func (a *LiveAccess) PredictEnforced(b *render.Bundle, release string) *LiveAcce
 	return &predicted
 }
 
-// findPodLabel returns the label of a release's live pods, which a rename does not change.
-func (a *LiveAccess) findPodLabel(b *render.Bundle, release string) string {
-	for doc := range manifest.All(b) {
-		if label := a.FindPodRelease(doc.Key()); label != "" {
-			return label
-		}
-	}
-	return release
-}
-
-// FindPodRelease returns the release that a workload's pods are labeled with. It is empty
-// unless that release provisions or enforces Dependencies.
+// FindPodRelease returns the release that isolates a workload or has labeled its pods, or "".
 func (a *LiveAccess) FindPodRelease(workload object.Key) string {
+	if isolation := lower.FindDefaultPolicy(a.Objects, a.Objects[workload]); !isolation.IsZero() {
+		return lower.FindPolicyRelease(isolation)
+	}
 	return lower.FindRelease(a.Objects[workload])
 }
 

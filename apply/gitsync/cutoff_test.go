@@ -32,7 +32,7 @@ func TestCutOffNeedsApproval(t *testing.T) {
 	wantReady(t, w.sync("shop", approveID(s.Status.Pending.Approval)), true, "Succeeded", "")
 	names := w.listPolicies()
 	isForRollout := func(name string) bool { return strings.HasPrefix(name, "writ-rollout-") }
-	if !slices.Contains(names, "writ-default-shop") || slices.ContainsFunc(names, isForRollout) {
+	if !slices.Contains(names, "writ-default-cronjob-report") || slices.ContainsFunc(names, isForRollout) {
 		t.Errorf("got %q, want the release's policies and none for its rollout", names)
 	}
 	wantReady(t, w.sync("shop", unchanged), true, "Succeeded", "")

@@ -100,10 +100,19 @@ type Rendering struct {
 	// DecryptSecrets returns Bundle with its SOPS-encrypted Secrets decrypted by
 	// ageKeys, which is never empty. Without it, such a bundle is refused.
 	DecryptSecrets func(ctx context.Context, ageKeys []string) (*render.Bundle, error)
-	// RenderUpgrade, which is set if the project has Helm charts, renders it as an upgrade.
-	RenderUpgrade func(context.Context) (*Rendering, error)
+	// RenderCharts, which is set if the project has Helm charts, renders it with them as they are to be applied.
+	RenderCharts func(context.Context, ChartRequest) (*Rendering, error)
 	// ImagePins becomes [api.SourceStatus.Pins].
 	ImagePins []api.SourcePin
+}
+
+// ChartRequest has what charts need beyond a commit.
+type ChartRequest struct {
+	IsUpgrade bool
+	// Client has the rights of the Source.
+	Client api.Client
+	// FindAgeKeys returns the Source's keys for encrypted values.
+	FindAgeKeys func() ([]string, error)
 }
 
 // Loop syncs the Sources of one cluster.

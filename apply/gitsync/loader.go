@@ -92,11 +92,14 @@ func (l *loader) renderCheckout(ctx context.Context, r *repository, tree *checko
 
 // buildCandidate selects, decrypts and summarizes the rendering of a commit.
 func (l *loader) buildCandidate(ctx context.Context, commit git.Commit, signer string, r *Rendering) (*candidate, *failure) {
-	r, err := l.decrypt(ctx, r)
+	install, err := l.renderCharts(ctx, r, false)
 	if err != nil {
+		return nil, newFailure(api.SourceRendered, reasonRender, true, err) // a key or an object may appear
+	}
+	if install, err = l.decrypt(ctx, install); err != nil {
 		return nil, newFailure(api.SourceRendered, reasonDecrypt, true, err)
 	}
-	if r, err = l.selectRendering(ctx, commit, r); err != nil {
+	if r, err = l.selectRendering(ctx, commit, r, install); err != nil {
 		return nil, newRenderFailure(ctx, err)
 	}
 
@@ -114,19 +117,28 @@ func newRenderFailure(ctx context.Context, err error) *failure {
 	return newFailure(api.SourceRendered, reasonRender, ctx.Err() != nil || transient(err), err)
 }
 
+// renderCharts completes the charts of a commit's rendering, if it has any.
+func (l *loader) renderCharts(ctx context.Context, r *Rendering, isUpgrade bool) (*Rendering, error) {
+	if r.RenderCharts == nil {
+		return r, nil
+	}
+
+	l.loop.renders <- struct{}{}
+	defer func() { <-l.loop.renders }()
+
+	return r.RenderCharts(ctx, ChartRequest{isUpgrade, l.client, func() ([]string, error) { return l.readAgeKeys(ctx) }})
+}
+
 // selectRendering returns install, or the rendering of an upgrade if its charts are already
 // installed. install must be decrypted; the upgrade is not.
-func (l *loader) selectRendering(ctx context.Context, commit git.Commit, install *Rendering) (*Rendering, error) {
-	if install.RenderUpgrade == nil {
+func (l *loader) selectRendering(ctx context.Context, commit git.Commit, r, install *Rendering) (*Rendering, error) {
+	if r.RenderCharts == nil {
 		return install, nil
 	}
 
 	var upgrade *Rendering
 	renderUpgrade := func() (_ *render.Bundle, err error) {
-		l.loop.renders <- struct{}{}
-		defer func() { <-l.loop.renders }()
-
-		if upgrade, err = install.RenderUpgrade(ctx); err != nil {
+		if upgrade, err = l.renderCharts(ctx, r, true); err != nil {
 			return nil, err
 		}
 		return upgrade.Bundle, nil
@@ -163,11 +175,23 @@ func (l *loader) decrypt(ctx context.Context, r *Rendering) (*Rendering, error) 
 	if r.CheckDecrypted() == nil {
 		return r, nil
 	}
-	namespace, decryption := l.source.Namespace, l.source.Spec.Decryption
-	switch {
-	case r.DecryptSecrets == nil:
+	if r.DecryptSecrets == nil {
 		return nil, errors.New("the project has SOPS-encrypted Secrets, which this controller cannot decrypt")
-	case decryption == nil:
+	}
+
+	keys, err := l.readAgeKeys(ctx)
+	if err != nil {
+		return nil, err
+	}
+	decrypted := *r
+	decrypted.Bundle, err = r.DecryptSecrets(ctx, keys)
+	return &decrypted, err
+}
+
+// readAgeKeys returns at least one key, or an error.
+func (l *loader) readAgeKeys(ctx context.Context) ([]string, error) {
+	namespace, decryption := l.source.Namespace, l.source.Spec.Decryption
+	if decryption == nil {
 		return nil, fmt.Errorf("the project has SOPS-encrypted Secrets, and the Source has no key: run 'kubectl -n %s create secret generic sops-age --from-file=age.agekey=KEYFILE' and set .spec.decryption.secretRef.name to sops-age", namespace)
 	}
 	s, err := secretOf(ctx, l.client, namespace, decryption.SecretRef.Name)
@@ -178,9 +202,7 @@ func (l *loader) decrypt(ctx context.Context, r *Rendering) (*Rendering, error) 
 	if len(keys) == 0 {
 		return nil, fmt.Errorf(".spec.decryption.secretRef: the Secret %s/%s has no age private key: store the output of age-keygen under a key that ends in .agekey", namespace, s.Name)
 	}
-	decrypted := *r
-	decrypted.Bundle, err = r.DecryptSecrets(ctx, keys)
-	return &decrypted, err
+	return keys, nil
 }
 
 // listAgeKeys skips plugin identities, for which sops would run other programs.

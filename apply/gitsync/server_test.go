@@ -117,7 +117,10 @@ func (w *world) hasEvent(reason string) bool {
 type renamingClient struct{ *kube.Cluster }
 
 var (
-	toStored   = strings.NewReplacer(`writ.dev/workload`, `writ.test/workload`, `writ.dev/access"`, `writ.test/access"`, `writ.dev/consumer`, `writ.test/consumer`)
+	toStored = strings.NewReplacer(
+		`writ.dev/workload`, `writ.test/workload`, `writ.dev/access"`, `writ.test/access"`, `writ.dev/consumer`, `writ.test/consumer`,
+		`writ.dev/reaches`, `writ.test/reaches`, `writ.dev/pod-ports`, `writ.test/pod-ports`, `writ.dev/admitted`, `writ.test/admitted`,
+	)
 	fromStored = strings.NewReplacer("writ.test/", "writ.dev/")
 )
 
@@ -135,6 +138,7 @@ func (c renamingClient) Get(ctx context.Context, k object.Key) (object.Object, e
 }
 
 func (c renamingClient) List(ctx context.Context, k api.Kind, o api.ListOptions) (*api.List, error) {
+	o.LabelSelector = toStored.Replace(o.LabelSelector)
 	list, err := c.Cluster.List(ctx, k, o)
 	if err != nil {
 		return nil, err

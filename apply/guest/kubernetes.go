@@ -17,36 +17,24 @@ import (
 
 // lowerObjects compiles the release with the Guest in it, and keeps the Guest's objects.
 func (g *Guest) lowerObjects(ctx context.Context) error {
-	documents, err := g.compile(ctx, g.options.Release)
-	if err != nil {
-		return err
-	}
-	label, err := g.readReleaseLabel(ctx, documents)
-	if err == nil && label != g.options.Release {
-		documents, err = g.compile(ctx, label)
-	}
+	documents, err := g.compile(ctx)
 	if err != nil {
 		return err
 	}
 
 	// A policy isolates the pods that it selects. Before the release enforces its
 	// Dependencies, the Guest's policy would therefore lock the other consumers out.
-	isEnforced := map[string]bool{}
-	for _, d := range documents {
-		if lower.IsDefaultPolicy(d.Object) {
-			live, err := request.Get(ctx, g.client, d.Object.Key())
-			if err != nil {
-				return err
-			}
-			isEnforced[d.Object.Namespace()] = !live.IsZero()
-		}
+	isEnforced, err := g.findEnforcedNamespaces(ctx, documents)
+	if err != nil {
+		return err
 	}
 
+	isolation := lower.ListDefaultPolicyKeys(g.job)[0]
 	for _, d := range documents {
 		switch o := d.Object; {
 		case o.Key() == g.job.Key():
 			g.job = o
-		case o.Meta().Annotations[lower.AnnotationConsumer] != access.NameConsumer(g.options.Dependency):
+		case o.Key() != isolation && o.Meta().Annotations[lower.AnnotationConsumer] != access.NameConsumer(g.options.Dependency):
 		case !lower.IsPolicy(o) || isEnforced[o.Namespace()]:
 			g.needs = append(g.needs, o)
 		}
@@ -60,14 +48,16 @@ func (g *Guest) lowerObjects(ctx context.Context) error {
 	return g.chooseLogin(ctx, documents)
 }
 
-func (g *Guest) compile(ctx context.Context, release string) ([]render.Document, error) {
+func (g *Guest) compile(ctx context.Context) ([]render.Document, error) {
 	get := func(k object.Key) (object.Object, error) { return request.Get(ctx, g.client, k) }
 	settings := *cmp.Or(g.options.Bundle.Kubernetes, new(render.Kubernetes))
 	known := facts.New(facts.Connect(ctx, g.client, findBuiltInKind), settings.Facts)
 
 	// Without GetLive, an instance can be dumped while the project has a version that a plan refuses.
 	documents := slices.Concat(g.options.Bundle.Documents, []render.Document{{Object: g.job}, {Object: g.binding}})
-	documents, _, err := lower.Compile(documents, lower.Options{Release: release, Settings: settings, GetService: get, Facts: known})
+	documents, _, err := lower.Compile(documents, lower.Options{
+		Release: g.options.Release, Settings: settings, GetService: get, GetPrevious: get, OmitsHolds: true, Facts: known,
+	})
 	if err := cmp.Or(known.Err(), err); err != nil {
 		return nil, err
 	}
@@ -79,17 +69,21 @@ func findBuiltInKind(_ context.Context, k object.Key) (api.Kind, bool, error) {
 	return kind, isBuiltIn, nil
 }
 
-// readReleaseLabel returns the release that the live policies select, which a rename does not change.
-func (g *Guest) readReleaseLabel(ctx context.Context, documents []render.Document) (string, error) {
-	for _, d := range slices.Backward(documents) { // instances come last
-		if lower.FindRelease(d.Object) == "" || d.Object.Namespace() != g.job.Namespace() {
+// findEnforcedNamespaces returns the namespaces in which the cluster isolates a workload of the release.
+func (g *Guest) findEnforcedNamespaces(ctx context.Context, documents []render.Document) (map[string]bool, error) {
+	isEnforced := map[string]bool{}
+	for _, d := range documents {
+		if isEnforced[d.Object.Namespace()] || !access.IsWorkload(d.Object) {
 			continue
 		}
 
-		live, err := request.Get(ctx, g.client, d.Object.Key())
-		if label := lower.FindRelease(live); err != nil || label != "" {
-			return label, err
+		for _, k := range lower.ListDefaultPolicyKeys(d.Object) {
+			live, err := request.Get(ctx, g.client, k)
+			if err != nil {
+				return nil, err
+			}
+			isEnforced[k.Namespace] = isEnforced[k.Namespace] || !live.IsZero()
 		}
 	}
-	return g.options.Release, nil
+	return isEnforced, nil
 }

@@ -9,8 +9,10 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/object"
@@ -45,13 +47,19 @@ func PrepareTask(ctx context.Context, c *client.Client, t Task) (*Guest, error) 
 		return nil, err
 	}
 
+	identity, policies, err := lower.BuildTaskAccess(t.Workload, t.Name, n.generated)
+	if err != nil {
+		return nil, err
+	}
+	template.Labels = labels.Merge(template.Labels, identity)
+
 	w := t.Workload
 	job, err := buildJob(metav1.ObjectMeta{
 		Namespace: w.Namespace(), Name: t.Name,
 		Annotations:     map[string]string{api.AnnotationActsFor: w.Kind() + "/" + w.Name()},
 		OwnerReferences: []metav1.OwnerReference{{APIVersion: w.APIVersion(), Kind: w.Kind(), Name: w.Name(), UID: types.UID(w.Meta().UID)}},
 	}, *template)
-	return &Guest{options: Options{Pod: template.Spec}, client: c, job: job, mayEnd: t.MayEnd}, err
+	return &Guest{options: Options{Pod: template.Spec}, client: c, job: job, needs: policies, mayEnd: t.MayEnd}, err
 }
 
 func buildTaskTemplate(t Task, n neighbours) (*corev1.PodTemplateSpec, error) {

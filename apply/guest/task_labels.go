@@ -29,7 +29,9 @@ const gateNeverReady = "writ-guest/never-ready"
 type neighbours struct {
 	// policyKeys are the labels by which NetworkPolicies that Writ did not generate select pods.
 	policyKeys map[string]bool
-	services   []*corev1.Service
+	// generated are the policies that Writ did generate.
+	generated []object.Object
+	services  []*corev1.Service
 	// areServicesUnknown says that the user may not list Services.
 	areServicesUnknown bool
 }
@@ -37,18 +39,19 @@ type neighbours struct {
 func readNeighbours(ctx context.Context, c *client.Client, namespace string, warn func(string)) (neighbours, error) {
 	n := neighbours{policyKeys: map[string]bool{}}
 
-	policies, err := controller.List[networkingv1.NetworkPolicy](ctx, c, api.NetworkPolicy, namespace)
-	if apierrors.IsForbidden(err) {
-		warn("you may not list NetworkPolicies, so the new pod lacks any access that your own policies give by the labels of the workload's selector")
-	} else if err != nil {
-		return n, err
-	}
-	for _, p := range policies {
-		if !lower.HasReleaseLabel(p.Labels) {
-			n.addPolicyKeys(p)
+	for _, kind := range []api.Kind{api.NetworkPolicy, lower.CiliumPolicyKind} {
+		policies, err := c.List(ctx, kind, api.ListOptions{Namespace: namespace})
+		switch {
+		case err == nil:
+			n.addPolicies(policies.Items)
+		case apierrors.IsForbidden(err) && kind.Kind == api.NetworkPolicy.Kind:
+			warn("you may not list NetworkPolicies, so the new pod may lack the access of the workload")
+		case !apierrors.IsForbidden(err) && !apierrors.IsNotFound(err):
+			return n, err
 		}
 	}
 
+	var err error
 	n.services, err = controller.List[corev1.Service](ctx, c, api.Service, namespace)
 	n.areServicesUnknown = apierrors.IsForbidden(err)
 	if n.areServicesUnknown {
@@ -57,7 +60,17 @@ func readNeighbours(ctx context.Context, c *client.Client, namespace string, war
 	return n, err
 }
 
-func (n neighbours) addPolicyKeys(p *networkingv1.NetworkPolicy) {
+func (n *neighbours) addPolicies(policies []object.Object) {
+	for _, o := range policies {
+		if lower.IsPolicy(o) {
+			n.generated = append(n.generated, o)
+		} else if p, err := api.Decode[networkingv1.NetworkPolicy](o); err == nil {
+			n.addPolicyKeys(p)
+		}
+	}
+}
+
+func (n *neighbours) addPolicyKeys(p *networkingv1.NetworkPolicy) {
 	keys := listKeys(&p.Spec.PodSelector)
 	for _, rule := range p.Spec.Ingress {
 		for _, peer := range rule.From {
@@ -85,7 +98,7 @@ func listKeys(selector *metav1.LabelSelector) []string {
 
 // selectLabels returns the labels of a task's pod. It lacks the labels of the workload's selector,
 // so that no budget, autoscaler or monitor counts it as a replica, unless they give it access.
-func (n neighbours) selectLabels(workload object.Object, all map[string]string) labels.Set {
+func (n *neighbours) selectLabels(workload object.Object, all map[string]string) labels.Set {
 	counted := listKeys(api.WorkloadSelector(workload))
 
 	kept := labels.Set{}
@@ -100,7 +113,7 @@ func (n neighbours) selectLabels(workload object.Object, all map[string]string) 
 }
 
 // withholdTraffic keeps a pod out of the endpoints of every Service that selects it.
-func (n neighbours) withholdTraffic(template *corev1.PodTemplateSpec) error {
+func (n *neighbours) withholdTraffic(template *corev1.PodTemplateSpec) error {
 	isSelected := n.areServicesUnknown
 	for _, s := range n.services {
 		if len(s.Spec.Selector) == 0 || !labels.SelectorFromSet(s.Spec.Selector).Matches(labels.Set(template.Labels)) {

@@ -47,7 +47,7 @@ func (c *Cluster) claim(ctx context.Context, op api.Operation, recreations []api
 	for _, r := range recreations {
 		record.SetRecreation(&h.present.Spec.Journal, r)
 	}
-	record.CopyIdentity(&h.present.Spec, next.Spec)
+	h.present.Spec.RenamedFrom = next.Spec.RenamedFrom
 	if next.Spec.PendingHooks == api.PendingRevision { // the step has begun, even if it does not end
 		h.present.Spec.PendingHooks = next.Spec.PendingHooks
 		h.present.Spec.Installing = next.Spec.Installing

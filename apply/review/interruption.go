@@ -10,12 +10,14 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/writ-dev/writ/apply"
+	"github.com/writ-dev/writ/apply/internal/desired"
 	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/chartaccess"
 )
 
 // Interruption is something that is unavailable while the change is applied to one environment.
@@ -42,8 +44,16 @@ func (c *comparison) predictOrder(p Pair) (_ []order.Change, interruptions []app
 		return nil, nil
 	}
 
+	// The planner reports the Secrets that cannot be read.
+	if old, _, err := desired.StampValues(p.Old, ""); err == nil {
+		p.Old = old
+	}
+	if next, _, err := desired.StampValues(p.New, ""); err == nil {
+		p.New = next
+	}
+
 	in := order.Input{IsKubernetes: p.NewTarget == targetKube}
-	before, after := p.Old.Documents, p.New.Documents
+	before, after := chartaccess.Predict(p.Old).Documents, chartaccess.Predict(p.New).Documents
 	if in.IsKubernetes {
 		old, next := apply.Precompile(p.Old, p.Release), apply.Precompile(p.New, p.Release)
 		if len(next.Errors) > 0 {

@@ -13,6 +13,7 @@ import (
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/chartaccess"
 )
 
 // targetKube is the target whose Dependencies are compiled.
@@ -105,7 +106,7 @@ func (c *comparison) compareAccess(p Pair, e *Environment, changesSettings bool)
 		}
 		return nil
 	}
-	opened, closed, err := apply.CompareAccess(documents(p.Old), documents(p.New))
+	opened, closed, err := apply.CompareAccess(documents(chartaccess.Predict(p.Old)), documents(chartaccess.Predict(p.New)))
 	c.addAccess(Access{Environment: p.Environment}, opened, closed)
 	if target == "" && changesSettings { // it may be applied with --target kube
 		before := *p.New

@@ -47,9 +47,11 @@ func (o *Outlook) indexWorkloads(namespace string) *workloadIndex {
 				continue
 			}
 			if t, _ := api.PodTemplate(w); t != nil {
-				m := &maker{node{namespace, api.WorkloadReference{Kind: k.Kind, Name: w.Name()}}, w.Key(), o.r.newParty(namespace, t.ObjectMeta, &t.Spec, ""), t.Spec.HostNetwork}
+				meta := t.ObjectMeta
+				meta.Labels = api.ListPodLabels(w.Key(), t.Labels)
+				m := &maker{node{namespace, api.WorkloadReference{Kind: k.Kind, Name: w.Name()}}, w.Key(), o.r.newParty(namespace, meta, &t.Spec, ""), t.Spec.HostNetwork}
 				x.all, x.byName[k.Kind+"/"+w.Name()] = append(x.all, m), m
-				for name, value := range t.Labels {
+				for name, value := range meta.Labels {
 					x.byLabel[label{name, value}] = append(x.byLabel[label{name, value}], m)
 				}
 			}
@@ -117,10 +119,4 @@ var controllerLabels = map[string]func(w api.WorkloadReference, value string) bo
 	},
 	appsv1.PodIndexLabel:                 func(w api.WorkloadReference, _ string) bool { return w.Kind == api.StatefulSet.Kind },
 	batchv1.JobCompletionIndexAnnotation: func(w api.WorkloadReference, _ string) bool { return w.Kind == api.Job.Kind },
-	batchv1.JobNameLabel:                 isJobName,
-	"job-name":                           isJobName,
-}
-
-func isJobName(w api.WorkloadReference, value string) bool {
-	return w.Kind == api.Job.Kind && w.Name == value
 }

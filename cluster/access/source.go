@@ -167,8 +167,8 @@ func (a *AdditivePolicies) IsIsolated(workload object.Key) (incoming, outgoing b
 	return len(a.findSide(m, ingress).policies) > 0, len(a.findSide(m, egress).policies) > 0
 }
 
-// LabelWorkload has the name of a pod's workload on Kubernetes, if its release provisions or
-// enforces Dependencies. A name that is too long for a label is shortened.
+// LabelWorkload has the name of a pod's workload on Kubernetes, if policies cannot select the pod
+// by its own labels. A name that is too long for a label is shortened.
 const LabelWorkload = "writ.dev/workload"
 
 // stranger is one end of a connection that is no workload of the state.

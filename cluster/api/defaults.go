@@ -5,12 +5,11 @@ const (
 	// AnnotationSkipDefaults on a workload lists the defaults that it does not get,
 	// separated by commas: "drain", "readiness" and "restart".
 	AnnotationSkipDefaults = "writ.dev/skip-defaults"
-	// AnnotationValuesDigest on a pod template is a digest of the ConfigMap values and
-	// the names of the Secret keys that the pods read from their release. It also asks
-	// the planner to maintain the template's AnnotationSecretVersions.
+	// AnnotationValuesDigest on an exported pod template changes with the ConfigMap and Secret
+	// values that the pods read. An apply gives the pods a copy of the new values instead.
 	AnnotationValuesDigest = "writ.dev/values-digest"
-	// AnnotationSecretVersions on a Secret has a version for each key whose value an
-	// apply has changed. On a pod template, it changes with the Secret values that the
-	// pods read. An apply derives neither from the values.
+	// AnnotationSecretVersions is only on objects that earlier releases have applied.
 	AnnotationSecretVersions = "writ.dev/secret-versions"
+	// ImpliedByValues is the AnnotationImplied of such a copy.
+	ImpliedByValues = "values"
 )

@@ -15,8 +15,15 @@ const (
 	AnnotationDataVersion = "writ.dev/data-version"
 
 	// AnnotationImplied marks a ServiceInstance that rendering has made of a Dependency on a
-	// dedicated or shared instance. Its value is "dedicated" or "shared".
+	// dedicated or shared instance. Its value is "dedicated" or "shared". It also marks the
+	// Dependencies that rendering gives a chart.
 	AnnotationImplied = "writ.dev/implied"
+	// ImpliedByChart marks a Dependency of a chart's workload on a Service of that chart, which it may never call.
+	ImpliedByChart = "chart"
+	// ImpliedByAddress marks such a Dependency if the workload's settings have the Service's address.
+	ImpliedByAddress = "address"
+	// ImpliedByRole marks a Dependency on the API of a workload to which its chart gives a role.
+	ImpliedByRole = "role"
 
 	// InstanceNamed is the tenancy of an instance that a ServiceInstance declares.
 	InstanceNamed = "named"

@@ -55,8 +55,7 @@ type ReleaseSpec struct {
 	ProtectData bool `json:"protectData,omitempty"`
 	// ProtectAvailability is set only in the records of earlier versions, and has no effect.
 	ProtectAvailability bool `json:"protectAvailability,omitempty"`
-	// PodLabel, if set, replaces the release's name in the label writ.dev/release of its
-	// pods and policies on Kubernetes. A renamed release keeps its label, so no pod restarts.
+	// PodLabel is only in the records of earlier releases, and has no effect.
 	PodLabel string `json:"podLabel,omitempty"`
 	// RenamedFrom lists the releases that this release continues, oldest first.
 	RenamedFrom []FormerRelease `json:"renamedFrom,omitempty"`

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"maps"
+
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -101,4 +103,15 @@ func without(tree map[string]any, labels map[string]string, path ...string) {
 	if without(inner, labels, path[1:]...); len(inner) == 0 {
 		delete(tree, path[0])
 	}
+}
+
+// ListPodLabels returns the labels that all pods of a workload have, given those of its template.
+func ListPodLabels(workload object.Key, template map[string]string) map[string]string {
+	if workload != Job.Key(workload.Namespace, workload.Name) {
+		return template
+	}
+
+	all := map[string]string{"job-name": workload.Name, batchv1.JobNameLabel: workload.Name}
+	maps.Copy(all, template)
+	return all
 }

@@ -104,7 +104,9 @@ func editDocuments(t *testing.T, r *rand.Rand, choices map[string]int, namespace
 		text := choice.ReplaceAllStringFunc(template, func(c string) string { return strings.Split(strings.Trim(c, "«»"), "|")[choices[c]] })
 		docs = append(docs, parseYAML(t, strings.Replace(text, "metadata: {", "metadata: {namespace: "+namespace+", ", 1)))
 	}
-	return render.FromObjects(docs)
+	b := render.FromObjects(docs)
+	b.Kubernetes = &render.Kubernetes{Dependencies: render.DependenciesSkip} // only one target has policies
+	return b
 }
 
 func parseYAML(t testing.TB, text string) object.Object {

@@ -42,7 +42,7 @@ func TestArgoCDPlugin(t *testing.T) {
 		return string(out)
 	}
 	first := generate("a")
-	if !strings.Contains(first, "name: writ-default-app-prod") || strings.Contains(first, "apiVersion: writ.dev") {
+	if !strings.Contains(first, "writ.dev/release: app-prod") || strings.Contains(first, "apiVersion: writ.dev") {
 		t.Errorf("want policies and none of Writ's kinds, got:\n%s", first)
 	}
 	if !strings.Contains(first, "namespace: team") || strings.Contains(first, "namespace: default") {

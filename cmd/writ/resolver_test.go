@@ -78,6 +78,7 @@ var clusterCommands = map[string]clusterCommand{
 	"token delete":       {"5f0c91ab", true},
 	"token list":         {"", false},
 	"ui":                 {"--listen 127.0.0.1:0", false},
+	"takeover":           {"shop --yes", true},
 	"uncordon":           {"node-1", true},
 }
 

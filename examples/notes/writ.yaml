@@ -1,7 +1,7 @@
 name: notes
 images:
   notes: {context: ./app}
-kubernetes: {dependencies: enforce, hosts: any-address}
+kubernetes: {hosts: any-address}
 environments:
   dev:
   prod:

@@ -8,4 +8,4 @@ images:
 
 # With --target kube. On a cluster with Cilium, "hosts: cilium" opens only the supplier.
 # The API's canary needs "prometheus: {}" here, or --skip-canaries.
-kubernetes: {dependencies: enforce, hosts: any-address}
+kubernetes: {hosts: any-address}

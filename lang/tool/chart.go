@@ -23,14 +23,15 @@ const maxArchiveDepth = 10
 // chartFiles copies a chart and inspects its files, including those in archives.
 type chartFiles struct {
 	*workspace
-	chart     Chart
-	file      string // Chart.yaml, or the archive
-	chartName string
-	version   string
-	usesClock bool
-	usesKeys  bool
-	unpacked  int64
-	usage     valueUsage
+	chart      Chart
+	file       string // Chart.yaml, or the archive
+	chartName  string
+	version    string
+	usesClock  bool
+	usesKeys   bool
+	usesLookup bool
+	unpacked   int64
+	usage      valueUsage
 	// archiveValues has the files that Overrides.ArchiveValues name.
 	archiveValues map[string][]byte
 	// defaults is the chart's values.yaml.
@@ -87,6 +88,7 @@ func (f *chartFiles) inspectFile(name string, data []byte, depth int) error {
 	f.warnOfRevision(name, data, depth)
 	f.usesClock = f.usesClock || clockCall.Match(data)
 	f.usesKeys = f.usesKeys || mayCallKeys(name, data)
+	f.usesLookup = f.usesLookup || strings.Contains(name, "templates/") && bytes.Contains(data, []byte("lookup")) && lookupCall.Match(data)
 	return nil
 }
 

@@ -35,6 +35,10 @@ type Chart struct {
 	// unknown values, and both renderings are equal.
 	Overrides *lang.Overrides
 
+	// Needs, if set, says that Writ deploys the chart, and gets what only a plan can supply. The fields that
+	// differ between the runs are then unknown values or, with Settings.Live, have their live values.
+	Needs *lang.ChartNeeds
+
 	// prefersDefaults puts the chart's values.yaml above the first of Overrides.Values.
 	prefersDefaults bool
 }
@@ -63,7 +67,7 @@ func RenderChart(ctx context.Context, r *lang.Reader, c Chart) (out Renderings, 
 	if err := files.validateTag(); err != nil {
 		return out, err
 	}
-	if err := files.fixKeyOrder(); err != nil {
+	if err := files.rewriteTemplates(); err != nil {
 		return out, fmt.Errorf("copy the chart: %w", err)
 	}
 	if err := files.setVersionMetadata(); err != nil {
@@ -71,22 +75,11 @@ func RenderChart(ctx context.Context, r *lang.Reader, c Chart) (out Renderings, 
 	}
 	files.warnOfMiscasedDefaults()
 
-	zone := "UTC"
-	var runs [2][]printed
-	for i := range runs {
-		if i > 0 && files.usesClock {
-			zone = advanceClock()
-		}
-		text, err := files.Run(ctx, zone, args...)
-		if err != nil {
-			return out, cmp.Or(ctx.Err(), files.diagnoseChart(err))
-		}
-		if runs[i], err = parseOutput(text, files.locateDocument); err != nil {
-			return out, err
-		}
-		out[i] = listValues(runs[i])
+	var runs []printed
+	if out, runs, err = files.runTwice(ctx, args); err != nil {
+		return out, err
 	}
-	for _, document := range runs[0] {
+	for _, document := range runs {
 		for _, d := range source.FindDuplicates(document.Pos.File, []byte(document.text)) {
 			d.Pos, d.Object = document.Pos, nameDocument(document.Value) // the lines are those of the output
 			r.Warn(d)
@@ -100,16 +93,46 @@ func RenderChart(ctx context.Context, r *lang.Reader, c Chart) (out Renderings, 
 		return out, err
 	}
 	files.locateFields(out[0])
+	if c.Overrides == nil && c.Needs != nil {
+		documents, err := files.settleDifferences(ctx, out)
+		documents = files.separateHooks(documents)
+		return Renderings{documents, documents}, err
+	}
 	if c.Overrides == nil {
 		return Renderings{files.separateHooks(out[0]), files.separateHooks(out[1])}, nil
 	}
 	documents, warnings := out.maskDifferences()
 	r.Warn(warnings...)
-	if documents, err = files.applyPostRenderers(documents, runs[0]); err != nil {
+	if documents, err = files.applyPostRenderers(documents, runs); err != nil {
 		return out, err
 	}
 	documents = files.separateHooks(documents)
 	return Renderings{documents, documents}, nil
+}
+
+// runTwice also returns the first output with its text.
+func (f *chartFiles) runTwice(ctx context.Context, args []string) (out Renderings, first []printed, _ error) {
+	zone := "UTC"
+	for i := range out {
+		if i > 0 && f.usesClock {
+			zone = advanceClock()
+		}
+
+		text, err := f.Run(ctx, zone, args...)
+		if err != nil {
+			return out, nil, cmp.Or(ctx.Err(), findRequest(err), f.diagnoseChart(err))
+		}
+		documents, err := parseOutput(text, f.locateDocument)
+		if err != nil {
+			return out, nil, err
+		}
+
+		out[i] = listValues(documents)
+		if i == 0 {
+			first = documents
+		}
+	}
+	return out, first, nil
 }
 
 // advanceClock waits for the next second, and returns a time zone whose date is not UTC's.

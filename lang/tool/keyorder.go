@@ -21,9 +21,9 @@ func mayCallKeys(name string, data []byte) bool {
 	return strings.Contains(name, "templates/") && bytes.Contains(data, []byte("keys")) && keysCall.Match(data)
 }
 
-// fixKeyOrder rewrites the copied templates, including those in archives.
-func (f *chartFiles) fixKeyOrder() error {
-	if !f.usesKeys {
+// rewriteTemplates rewrites the copied templates, including those in archives.
+func (f *chartFiles) rewriteTemplates() error {
+	if !f.usesKeys && !f.answersLookups() {
 		return nil
 	}
 
@@ -43,7 +43,7 @@ func (f *chartFiles) fixKeyOrder() error {
 		}
 
 		inChart := strings.TrimPrefix(name, f.chart.Path+"/")
-		sorted, err := sortKeysInFile(inChart, data, name == f.chart.Path)
+		sorted, err := f.rewriteFile(inChart, data, name == f.chart.Path)
 		if err != nil || bytes.Equal(sorted, data) {
 			return err
 		}
@@ -57,37 +57,51 @@ var (
 	subchartPath = regexp.MustCompile(`^(charts/[^/]+/)*charts/[^/]+\.tgz$`)
 )
 
-func sortKeysInFile(name string, data []byte, isArchive bool) ([]byte, error) {
+func (f *chartFiles) rewriteFile(name string, data []byte, isArchive bool) ([]byte, error) {
 	switch {
 	case isArchive || subchartPath.MatchString(name):
 		return rewriteArchive(data, func(name string, content []byte) ([]byte, error) {
-			return sortKeysInFile(name, content, false)
+			return f.rewriteFile(name, content, false)
 		})
-	case templatePath.MatchString(name) && mayCallKeys(name, data):
-		return sortKeys(data), nil
+	case !templatePath.MatchString(name):
+		return data, nil
+	}
+
+	if mayCallKeys(name, data) {
+		data = sortKeys(data)
+	}
+	if f.answersLookups() && lookupCall.Match(data) {
+		data = f.redirectLookups(data)
 	}
 	return data, nil
 }
 
-// sortKeys keeps the template's lines, so that helm's errors name the right ones. It
-// leaves a syntax error to helm.
-func sortKeys(text []byte) []byte {
+func sortKeys(text []byte) []byte { return rewriteCalls(text, "keys", "keys", " | sortAlpha ") }
+
+// rewriteCalls gives each call of a function another name, and a suffix. It keeps the template's lines,
+// so that helm's errors name the right ones. It leaves a syntax error to helm.
+func rewriteCalls(text []byte, function, name, suffix string) []byte {
 	trees, err := parseTemplate(text)
 	if err != nil {
 		return text
 	}
 
-	var ends []int
+	type edit struct {
+		start, end int
+		text       string
+	}
+	var edits []edit
 	for _, tree := range trees {
-		for _, start := range findKeysCalls(tree.Root) {
-			ends = append(ends, findCommandEnd(text, start))
+		for _, start := range findCalls(tree.Root, function) {
+			end := findCommandEnd(text, start)
+			edits = append(edits, edit{start, start + len(function), name}, edit{end, end, suffix})
 		}
 	}
-	slices.Sort(ends)
+	slices.SortFunc(edits, func(a, b edit) int { return b.start - a.start })
 
 	text = slices.Clone(text)
-	for _, end := range slices.Backward(ends) {
-		text = slices.Insert(text, end, []byte(" | sortAlpha ")...)
+	for _, e := range edits {
+		text = slices.Replace(text, e.start, e.end, []byte(e.text)...)
 	}
 	return text
 }
@@ -100,8 +114,8 @@ func parseTemplate(text []byte) (map[string]*parse.Tree, error) {
 	return trees, err
 }
 
-// findKeysCalls returns the offsets of the commands that call keys.
-func findKeysCalls(node parse.Node) (starts []int) {
+// findCalls returns the offsets of the commands that call a function.
+func findCalls(node parse.Node, name string) (starts []int) {
 	var children []parse.Node
 	switch n := node.(type) {
 	case *parse.ListNode:
@@ -125,7 +139,7 @@ func findKeysCalls(node parse.Node) (starts []int) {
 			break
 		}
 		for _, command := range n.Cmds {
-			if function, ok := command.Args[0].(*parse.IdentifierNode); ok && function.Ident == "keys" {
+			if function, ok := command.Args[0].(*parse.IdentifierNode); ok && function.Ident == name {
 				starts = append(starts, int(function.Pos))
 			}
 			children = append(children, command.Args...)
@@ -133,7 +147,7 @@ func findKeysCalls(node parse.Node) (starts []int) {
 	}
 
 	for _, child := range children {
-		starts = append(starts, findKeysCalls(child)...)
+		starts = append(starts, findCalls(child, name)...)
 	}
 	return starts
 }

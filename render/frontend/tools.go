@@ -49,6 +49,10 @@ func (e toolEvaluator) Eval(ctx context.Context, p lang.Program) (*lang.Result, 
 		chart.Sources = values
 		chart.Overrides = p.Settings.Overrides
 		chart.SkipTests = true
+		chart.Needs = &result.ChartNeeds
+		if chart.Settings.Live != nil {
+			chart.FindNearest = nil // the first rendering has warned
+		}
 		for _, v := range values {
 			chart.Values = append(chart.Values, v.AppendJSON(nil))
 		}
@@ -110,7 +114,8 @@ func evaluateValues(ctx context.Context, p lang.Program, result *lang.Result) (v
 				return nil, diag.Errorf(v.Pos, "RENDER004", "chart values must be an object, not a list or a scalar")
 			}
 			if sops.HasMetadata(v) {
-				return nil, diag.List{{Code: "RENDER004", Pos: v.Pos, Message: "chart values cannot be encrypted by SOPS", Hint: "put the secret values in an encrypted Secret, and name that in the chart's values"}}
+				v = replaceCiphertexts(v.Without("sops"), p.Settings.Helm.Live)
+				result.ChartNeeds.HasUnknowns = p.Settings.Helm.Live == nil && p.Settings.Overrides == nil
 			}
 			values = append(values, v)
 		}
@@ -127,6 +132,36 @@ func evaluateValues(ctx context.Context, p lang.Program, result *lang.Result) (v
 		}
 	}
 	return append(values, p.Settings.Helm.Inline...), nil
+}
+
+// replaceCiphertexts returns chart values with their plaintexts or, if live is nil, with stand-ins of the same types.
+func replaceCiphertexts(v lang.Value, live *lang.LiveChart) lang.Value {
+	v.Items = slices.DeleteFunc(slices.Clone(v.Items), func(item lang.Value) bool { return sops.ParseType(item.Text) == "comment" })
+	for i, item := range v.Items {
+		v.Items[i] = replaceCiphertexts(item, live)
+	}
+	v.Fields = slices.Clone(v.Fields)
+	for i, f := range v.Fields {
+		v.Fields[i].Value = replaceCiphertexts(f.Value, live)
+	}
+
+	kind := sops.ParseType(v.Text)
+	if kind == "" {
+		return v
+	}
+
+	standIns := map[string]string{"bool": "false", "int": "1", "float": "1"}
+	text := cmp.Or(standIns[kind], lang.NewUnknown(lang.Digest([]byte(v.Text))[:8]))
+	if live != nil {
+		text = live.Plaintexts[v.Text]
+	}
+
+	plain := lang.NewString(text)
+	if standIns[kind] != "" {
+		plain, _ = lang.ParseJSON("", []byte(text)) // sops has printed it
+	}
+	plain.Pos = v.Pos
+	return plain
 }
 
 func (e toolEvaluator) explainField(documents lang.Value, at string) lang.Explanation {

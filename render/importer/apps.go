@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"bytes"
 	"context"
 	"maps"
 
@@ -32,7 +33,7 @@ func (im *importer) generateApps(ctx context.Context, documents []render.Documen
 }
 
 // suggestDependencies lists the Dependencies that the manifests seem to lack. Adding them
-// would change the documents, so the project ignores the lint rule until its owner does.
+// would change the documents, so the project does not enforce them until its owner has.
 func (im *importer) suggestDependencies(b *render.Bundle, files map[string][]byte) {
 	for _, u := range mention.FindUndeclared(b.Documents) {
 		workload := u.Workload.Object.Key()
@@ -52,5 +53,8 @@ func (im *importer) suggestDependencies(b *render.Bundle, files map[string][]byt
       files: ["*.cue"]
       reason: imported without Dependencies; remove this entry to list the missing ones
 `...)
+		if !bytes.Contains(files[render.ProjectFile], []byte("\nkubernetes:")) {
+			files[render.ProjectFile] = append(files[render.ProjectFile], "kubernetes:\n  dependencies: provision # remove this once they are declared\n"...)
+		}
 	}
 }

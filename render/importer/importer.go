@@ -193,6 +193,9 @@ func (im *importer) readPath(ctx context.Context, name string) (documents []rend
 		}
 	}
 	r, err := p.Load(ctx)
+	if err == nil {
+		err = r.CheckCharts()
+	}
 	if err != nil {
 		return nil, err
 	}

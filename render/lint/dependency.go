@@ -4,18 +4,22 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io/fs"
 	"maps"
 	"path"
 	"slices"
-
-	"github.com/writ-dev/writ/render/frontend"
 
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/chartaccess"
+	"github.com/writ-dev/writ/render/frontend"
 	"github.com/writ-dev/writ/render/internal/mention"
 )
+
+// CodeUndeclared is the code of an [Undeclared].
+const CodeUndeclared = mention.Rule
 
 var undeclaredDependency = lang.Rule{
 	Code: mention.Rule,
@@ -63,6 +67,7 @@ func (l *linter) checkDependencies(ctx context.Context, p *project, targets []re
 	documents, failed := map[string][]render.Document{}, map[string]bool{}
 	for _, t := range targets {
 		if b, err := frontend.Render(ctx, l.prepareTarget(p, t)); err == nil {
+			b, _ = chartaccess.Add(b) // a plan reports its error
 			documents[t.Environment] = append(documents[t.Environment], b.Documents...)
 		} else if failed[t.Environment] = true; l.o.Skipped != nil && ctx.Err() == nil {
 			l.o.Skipped(fmt.Sprintf("%s was not checked: %s does not render; 'writ check' says why", mention.Rule, path.Join(p.dir, t.String())))
@@ -92,14 +97,26 @@ type Undeclared struct {
 	IsUnplaced bool
 	// External is the name or IPv4 address of a host outside the cluster. Service is then empty.
 	External string
+	// Target is the target of the missing Dependency, as a field of YAML.
+	Target string
 	// PortName is set if the consumer has it in an address, in place of Port.
 	PortName string
 }
 
 // FindUndeclared applies that rule to the documents of one environment of a project.
-func FindUndeclared(p *render.Project, environment string, documents []render.Document) (found []Undeclared) {
-	for _, u := range mention.FindForgotten(documents, enforces(p, environment)) {
+func FindUndeclared(p *render.Project, environment string, documents []render.Document) []Undeclared {
+	return describeAll(mention.FindForgotten(documents, enforces(p, environment)))
+}
+
+// ListAddresses returns all addresses among documents that lack a Dependency, whoever deploys them.
+func ListAddresses(documents []render.Document) []Undeclared {
+	return describeAll(slices.DeleteFunc(mention.FindUndeclared(documents), func(u mention.Undeclared) bool { return u.Named != nil }))
+}
+
+func describeAll(all []mention.Undeclared) (found []Undeclared) {
+	for _, u := range all {
 		finding := Undeclared{
+			Target:     formatTarget(u),
 			Diagnostic: describeUndeclared(u), Consumer: u.Workload.Object.Key(), Service: u.Service, Port: u.Port,
 			UsesLibrary: u.UsesLibrary(), IsUnplaced: !namesNamespace(u.Workload), External: u.External,
 		}
@@ -129,6 +146,29 @@ func enforces(p *render.Project, environment string) bool {
 	if i < 0 || p.Environments[i].Target != "kube" {
 		return true
 	}
-	settings := p.Kubernetes.Override(p.Environments[i].Kubernetes)
-	return settings != nil && settings.Dependencies == "enforce"
+	return p.Kubernetes.Override(p.Environments[i].Kubernetes).IsEnforced()
+}
+
+// FindBlocked returns an error for each address of a Service that an environment's cluster will
+// refuse, unless a comment in the source ignores it. files is the module.
+func FindBlocked(files fs.FS, p *render.Project, environment string, b *render.Bundle) (blocked diag.List) {
+	if !enforces(p, environment) || !b.Kubernetes.IsEnforced() {
+		return nil
+	}
+
+	b, _ = chartaccess.Add(b) // a plan reports its error
+	for _, u := range mention.FindUndeclared(b.Documents) {
+		if u.External != "" || u.Named != nil {
+			continue
+		}
+
+		d := describeUndeclared(u)
+		text, _ := fs.ReadFile(files, d.Pos.File) // what cannot be read has no comment
+		comments, _ := ignores(d.Pos.File, string(lang.DecodeText(text)))
+		if !slices.ContainsFunc(comments, func(c *ignored) bool { return c.code == d.Code && c.line == d.Pos.Line }) {
+			d.Hint += "; if it never connects there, list the rule under lint.ignore in " + render.ProjectFile
+			blocked = append(blocked, d)
+		}
+	}
+	return blocked
 }

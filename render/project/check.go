@@ -50,6 +50,9 @@ func (l *loader) validateResult(ctx context.Context, r *Result, mode Mode) error
 			verdict.Warnings = append(verdict.Warnings, softened...)
 			err = slices.DeleteFunc(problems, func(d diag.Diagnostic) bool { return isUnknown(d) || l.Tolerate != nil && l.Tolerate(e.Spec.Name, d) }).Err()
 		}
+		if err == nil && mode == Full && l.RefuseMistakes {
+			err = l.findBlocked(e).Err()
+		}
 		if err := l.handleError(e.Spec.Name, l.Locate(err)); err != nil {
 			return err
 		}

@@ -2,11 +2,13 @@ package project
 
 import (
 	"context"
+	"os"
 	"slices"
 	"sync"
 
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/lint"
 )
 
 // dependencyCompiler compiles the environments of one check for Kubernetes.
@@ -53,4 +55,12 @@ func (c dependencyCompiler) findErrors(e Environment) diag.List {
 	return slices.DeleteFunc(c.compile(whole.Environments[i].DropUnknown().Bundle, release), func(d diag.Diagnostic) bool {
 		return !slices.ContainsFunc(partial, func(own diag.Diagnostic) bool { return own.Object == d.Object })
 	})
+}
+
+// findBlocked returns the addresses that a whole environment has no Dependency for.
+func (p *Project) findBlocked(e Environment) diag.List {
+	if len(p.Units) > 0 || len(p.files) > 0 {
+		return nil // the other programs may have it
+	}
+	return p.dropIgnored(lint.FindBlocked(os.DirFS(p.Root), p.File, e.Spec.Name, e.Bundle))
 }

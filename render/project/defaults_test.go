@@ -3,7 +3,6 @@ package project_test
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -159,48 +158,6 @@ func TestEditionSelectsNothing(t *testing.T) {
 	}
 	if with.Digest != digestOfSources {
 		t.Errorf("the digest is %s, want %s", with.Digest, digestOfSources)
-	}
-}
-
-func TestTemplateDigestsTheValuesThatPodsRead(t *testing.T) {
-	const sources = `local value = %q;
-local source(kind, name, more) = {apiVersion: 'v1', kind: kind, metadata: {name: name}} + more;
-local worker(more) = writ.worker('web', {image: 'web:1'} + more);
-[
-  source('ConfigMap', 'plain', {data: {changed: value, fixed: 'x'}}),
-  source('ConfigMap', 'live', {data: {changed: value}, metadata+: {annotations: {'writ.dev/config-update': 'live'}}}),
-  source('Secret', 'token', {stringData: {changed: value}}),
-  source('Secret', 'keys', {stringData: {[value]: 'x'}}),
-  %s,
-]`
-	const readsPlain = "worker({envFrom: [{configMap: 'plain'}]})"
-
-	for name, c := range map[string]struct {
-		reader  string
-		changes bool
-	}{
-		"variable":      {"worker({env: {A: {configMap: {name: 'plain', key: 'changed'}}}})", true},
-		"other key":     {"worker({env: {A: {configMap: {name: 'plain', key: 'fixed'}}}})", false},
-		"envFrom":       {readsPlain, true},
-		"sidecar":       {"worker({sidecars: {s: {image: 's:1', envFrom: [{configMap: 'plain'}]}}})", true},
-		"mount":         {"worker({mounts: {m: {path: '/m', configMap: 'plain'}}})", true},
-		"live mount":    {"worker({mounts: {m: {path: '/m', configMap: 'live'}}})", false},
-		"live variable": {"worker({envFrom: [{configMap: 'live'}]})", true},
-		"Secret value":  {"worker({envFrom: [{secret: 'token'}]})", false},
-		"Secret key":    {"worker({envFrom: [{secret: 'keys'}]})", true},
-		"pull secret":   {"worker({pod: {imagePullSecrets: [{name: 'keys'}]}})", false},
-		"job":           {"writ.job('once', {image: 'job:1', envFrom: [{configMap: 'plain'}]})", false},
-		"skipped":       {readsPlain + "{deployment+: {metadata+: {annotations: {'writ.dev/skip-defaults': 'restart'}}}}", false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			renderTemplate := func(value string) string {
-				return findTemplate(t, renderJsonnet(t, namedProject, fmt.Sprintf(sources, value, c.reader))).String()
-			}
-
-			if changes := renderTemplate("first") != renderTemplate("second"); changes != c.changes {
-				t.Errorf("the template changes: %t, want %t", changes, c.changes)
-			}
-		})
 	}
 }
 

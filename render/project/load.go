@@ -401,6 +401,7 @@ func (r *Result) mergePrograms(name string, programs []why.Rendering) (e Environ
 
 	e.Bundle = new(*e.Bundle) // environments can share a program's bundle
 	e.Kubernetes = cmp.Or(r.Project.File.Kubernetes.Override(e.Spec.Kubernetes), e.Kubernetes)
+	e.DescribesRelease = r.Project.File.DescribesRelease
 	e.Unprotected = r.Project.File.FindUnprotected(e.Spec)
 	for _, other := range r.Project.File.Environments {
 		if other.Name != name {
@@ -449,6 +450,10 @@ func (p *Project) Encode(ctx context.Context, format string, encode func(*Result
 	if err != nil {
 		return nil, err
 	}
+	if err := r.CheckCharts(); err != nil {
+		return nil, err
+	}
+
 	l.warn(r.ListEncrypted())
 	text, err := encode(r)
 	if header, e := json.Marshal(l.warnings); err == nil && e == nil && cacheable && !l.traced.Load() {

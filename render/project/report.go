@@ -176,6 +176,9 @@ func (x *reporter) checkEnvironments(ctx context.Context, r *Result, definitions
 		if x.mayCompile(target, found) {
 			found.Fail(compiler.findErrors(e), strings.Fields(e.Spec.Name)...)
 		}
+		if e.DescribesRelease && !r.IsForController(e) {
+			found.Fail(x.findBlocked(e), strings.Fields(e.Spec.Name)...)
+		}
 		found.Fail(diag.From(e.CheckDecryptable(x.newDecryptOptions(x.root.FS(), nil))), strings.Fields(e.Spec.Name)...)
 
 		dropSeen(found, seen)

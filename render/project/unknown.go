@@ -12,7 +12,10 @@ import (
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/internal/schema"
+	"github.com/writ-dev/writ/render/why"
 )
+
+func hasUnknowns(p why.Rendering) bool { return isFollowed(p) || p.Bundle.CheckCharts() != nil }
 
 // newUnknownFilter returns a function that reports whether a finding is about a value
 // that only the cluster knows.
@@ -20,7 +23,7 @@ func newUnknownFilter(e Environment) func(diag.Diagnostic) bool {
 	documents := map[string]render.Document{}
 	for _, p := range e.Programs {
 		for _, d := range p.Bundle.Documents {
-			if isFollowed(p) && lang.HasUnknown(string(d.Object.JSON())) {
+			if hasUnknowns(p) && lang.HasUnknown(string(d.Object.JSON())) {
 				documents[d.Object.Key().String()] = d
 			}
 		}
@@ -58,7 +61,7 @@ func (l *loader) explainDroppedQuotes(e Environment, report *check.Report) {
 // would make a built-in object fail to decode, such as a replica count substituted from
 // an encrypted Secret. It does not modify e.
 func (e Environment) DropUnknown() Environment {
-	if !slices.ContainsFunc(e.Programs, isFollowed) {
+	if !slices.ContainsFunc(e.Programs, hasUnknowns) {
 		return e
 	}
 	e.Bundle = new(*e.Bundle)

@@ -67,10 +67,6 @@ type Deployment struct {
 	IsAdopted bool
 	// ChangesTemplate says that the update starts a rollout.
 	ChangesTemplate bool
-	// RestartsForValues says that the pod template follows the values that the pods read.
-	RestartsForValues bool
-	// ChangedSources are the ConfigMaps and Secrets in which such a value changes.
-	ChangedSources []object.Key
 
 	// ProviderMove describes a Dependency that gets another provider, if there is one.
 	ProviderMove string

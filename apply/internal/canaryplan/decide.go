@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 
@@ -59,13 +58,7 @@ func decideCanary(ctx context.Context, in Input, d Deployment) (_ *Canary, warni
 	if err != nil {
 		return nil, nil, d.refuse(err.Error(), "")
 	}
-	if why == "" {
-		why, err = explainUntestedValues(in, d)
-	}
-	switch {
-	case err != nil:
-		return nil, nil, err
-	case why != "":
+	if why != "" {
 		return nil, []string{fmt.Sprintf("%s has no canary, because %s", d.Key, why)}, nil
 	}
 
@@ -194,33 +187,4 @@ func explainSkip(ctx context.Context, in Input, d Deployment) (string, error) {
 		return "it returns to the version that is serving", nil
 	}
 	return "", nil
-}
-
-// explainUntestedValues returns why a Deployment's canary is skipped, if a value that it
-// reads changes only after the canary. The pods of that canary would start with the old
-// value, and keep it after the promotion. It is an error if skipping the canary would
-// leave another change of the pods untested.
-func explainUntestedValues(in Input, d Deployment) (string, error) {
-	for _, k := range d.ChangedSources {
-		if source, _ := in.findChange(k); source.readWave() < d.readWave() {
-			continue
-		}
-
-		cause := "the pods of a canary would keep the old values of " + k.String()
-		if d.Hold.ChangedPath != "" || slices.ContainsFunc(d.Paths, changesPodsOtherwise) {
-			hint := "apply the two changes one after the other, move the values into an earlier wave with " + annotation.Wave + ", or pass --skip-canaries"
-			return "", d.refuse("its pods change together with their values, and "+cause, hint)
-		}
-		return cause + "; to test the new values, move them into an earlier wave with " + annotation.Wave, nil
-	}
-	return "", nil
-}
-
-// changesPodsOtherwise reports whether the change of a field changes a pod template, and is
-// more than a restart for new values.
-func changesPodsOtherwise(path string) bool {
-	const annotations = api.InTemplate + ".metadata.annotations"
-
-	isRestart := path == api.FieldPath(annotations, api.AnnotationValuesDigest) || path == api.FieldPath(annotations, api.AnnotationSecretVersions)
-	return strings.HasPrefix(path, api.InTemplate) && !isRestart
 }

@@ -30,8 +30,8 @@ type Stage struct {
 
 // Extension is the part of an update that the new pods need. See apply.Extension.
 type Extension struct {
-	Key        object.Key
-	DataKeys   []string
+	Key object.Key
+
 	AddsAccess bool
 }
 
@@ -50,9 +50,6 @@ func PlanStage(ctx context.Context, in Input, due []Canary, commit Commit) (s St
 
 	for _, change := range in.Changes {
 		isCreated := slices.Contains(s.Created, change.Key)
-		if isCreated || hasCanary(s.Canaries, change.Key) {
-			s.Extensions = append(s.Extensions, listKeyExtensions(in, change.Document)...)
-		}
 
 		for i := range s.Canaries {
 			if change.mayWidenAccessOf(s.Canaries[i].Key) {
@@ -105,17 +102,4 @@ func (c Change) mayPrecedeCanary() bool {
 	kindWaits := reference.IsRoute(k) || slices.Contains([]string{"Pod", "PodDisruptionBudget", "ResourceQuota", "LimitRange", "Source"}, k.Kind)
 
 	return c.Action == Create && !c.IsSuccessor && !isWorkflow && !groupWaits && !kindWaits
-}
-
-// listKeyExtensions returns the new keys of the ConfigMaps and Secrets that a workload reads.
-func listKeyExtensions(in Input, reader object.Object) (extensions []Extension) {
-	for _, c := range in.Changes {
-		if !c.IsExtensible || !order.Reads(reader, c.Key) {
-			continue
-		}
-		if keys := c.ListAddedKeys(); len(keys) > 0 {
-			extensions = append(extensions, Extension{Key: c.Key, DataKeys: keys})
-		}
-	}
-	return extensions
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/writ-dev/writ/apply/internal/workload"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/reference"
+	"github.com/writ-dev/writ/render"
 )
 
 // warnOfRename warns if a new Deployment may succeed a pruned workload.
@@ -39,10 +40,11 @@ func warnOfUntestedChanges(in Input, d Deployment, hasCanary bool) (warnings []s
 		format := ""
 		switch {
 		case lower.IsBinding(cmp.Or(c.Document, c.Live)): // The old login stays valid, and a new login has its own Secret.
+		case isRead && !c.IsLiveConfig && render.RestartsForValues(d.Document): // A new value would be in a copy.
 		case !hasCanary && isRead && !c.IsLiveConfig:
 			format = "%s reaches %s without a canary; rename it with each change, as the library's config does"
-		case !hasCanary, isRead && c.OnlyAddsKeys(), c.mayWidenAccessOf(d.Key):
-		case isRead && d.RestartsForValues && c.readWave() < d.readWave(): // The canary tests the change.
+		case !hasCanary, c.mayWidenAccessOf(d.Key):
+
 		case isRead && c.IsLiveConfig:
 			format = "%s changes only after the canary of %s; apply the two changes one after the other"
 		case isRead, c.Action == Update && givesAccessTo(c.Document, d.Key) && slices.ContainsFunc(c.Paths, isInSpec):

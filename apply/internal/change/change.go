@@ -9,6 +9,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/writ-dev/writ/apply/internal/desired"
@@ -35,8 +36,7 @@ type Options struct {
 	Mover                           Mover
 	// Kept and Orphaned are objects that the bundle lacks and that are not deleted.
 	Kept, Orphaned []object.Key
-	// Restarted are the workloads whose pods are replaced anyway, so that they get new defaults.
-	Restarted []object.Key
+
 	// By names the user who applies.
 	By string
 	// Undoes is the plan whose failure caused a rollback, or nil.
@@ -152,7 +152,7 @@ func (p *Set) DraftRevision() api.ReleaseSpec {
 		Revision: p.Record.Spec.Revision + 1, Digest: p.Given.Digest, AppliedBy: p.options.By, Source: p.Source,
 		Inputs: p.Recorded.PublicInputs(), Rollback: p.Rollback, AlertOrigins: p.Origins.Alerts,
 	}
-	record.CopyIdentity(&spec, p.Record.Spec)
+	spec.RenamedFrom = p.Record.Spec.RenamedFrom
 
 	createdIn := map[object.Key]int64{}
 	for _, entry := range p.Record.Spec.Inventory {
@@ -174,7 +174,11 @@ func (p *Set) DraftRevision() api.ReleaseSpec {
 		if p.Rollback > 0 {
 			entry.Origin = p.Origins.Objects[it.Key.String()]
 		}
-		if it.Action == plan.Keep {
+		isFormer := slices.Contains(p.FormerValues, it.Key)
+		if isFormer {
+			entry.Origin, entry.RetainedFor = "", p.Record.Spec.Revision
+		}
+		if it.Action == plan.Keep || isFormer {
 			kept = append(kept, entry)
 		} else {
 			spec.Inventory = append(spec.Inventory, entry)
@@ -242,7 +246,7 @@ func (p *validator) repeatsRevision() bool {
 		}
 		// No digest covers Secret values. One that only Writ has written is a new value.
 		return secret.Is(it.Key) && slices.ContainsFunc(it.Changes, func(c plan.FieldChange) bool {
-			return c.Old != nil && c.By == nil && !isVersionChange(c)
+			return c.Old != nil && c.By == nil && strings.HasPrefix(c.Path, ".data")
 		})
 	})
 }

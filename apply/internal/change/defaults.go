@@ -5,9 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/manifest"
-	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/plan"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/diff"
@@ -22,7 +20,8 @@ import (
 
 // withholdDefaults gives an existing workload the defaults of its previous version.
 func (p *drafter) withholdDefaults(it *Item, d render.Document) error {
-	if it.Live.IsZero() || slices.Contains(p.options.Restarted, it.Key) {
+	it.WithDefaults = p.Withheld[it.Key]
+	if it.Live.IsZero() || slices.Contains(p.Restarted, it.Key) {
 		return nil
 	}
 	if !it.Previous.IsZero() && bytes.Equal(it.Document.JSON(), it.Previous.JSON()) {
@@ -63,11 +62,6 @@ func (it *Item) hasDefault(path string) bool {
 	return written == nil && applied != nil
 }
 
-// followsValues reports whether a workload restarts for new values, or would with today's defaults.
-func (it *Item) followsValues() bool {
-	return manifest.RestartsForValues(it.Document) || manifest.RestartsForValues(it.WithDefaults)
-}
-
 // ListDueDefaults returns the workloads whose defaults are withheld, but whose pods must change.
 // restarted are those that the server restarts.
 func (p *Set) ListDueDefaults(restarted []object.Key) (due []object.Key) {
@@ -77,88 +71,30 @@ func (p *Set) ListDueDefaults(restarted []object.Key) (due []object.Key) {
 			continue
 		}
 
-		changesPods := it.CountPods().Path != "" || slices.ContainsFunc(it.Changes, isInTemplate)
-		if changesPods || slices.Contains(restarted, it.Key) || p.readsNewValues(it) {
+		changesPods := it.Action == plan.Create || it.CountPods().Path != "" || slices.ContainsFunc(it.Changes, isInTemplate)
+		if changesPods || slices.Contains(restarted, it.Key) {
 			due = append(due, it.Key)
 		}
 	}
 	return due
 }
 
-// readsNewValues reports whether the plan changes what a workload reads from a ConfigMap or Secret.
-func (p *Set) readsNewValues(workload *Item) bool {
-	return len(p.ListChangedSources(workload))+len(p.listGrownSources(reference.List(workload.Document, reference.Environment))) > 0
-}
-
-// listGrownSources returns the ConfigMaps and Secrets that gain a key which one of the references reads.
-func (p *Set) listGrownSources(references []reference.Reference) (sources []*Item) {
-	for _, r := range references {
-		source := p.findDataSource(r.Target)
-		if source != nil && source.Action == plan.Update && slices.ContainsFunc(p.BuildChange(source).ListAddedKeys(), r.ReadsKey) {
-			sources = append(sources, source)
-		}
-	}
-	return sources
-}
-
 // ListRestartSources returns the ConfigMaps and Secrets whose new values replace a workload's pods.
-func (p *Set) ListRestartSources(workload *Item) (keys []object.Key) {
-	if !workload.ReplacesPods() || !slices.ContainsFunc(workload.Changes, plan.FieldChange.IsGenerated) {
+func (it *Item) ListRestartSources() (keys []object.Key) {
+	if !slices.ContainsFunc(it.Changes, plan.FieldChange.IsGenerated) {
 		return nil
 	}
 
-	for _, source := range append(p.ListChangedSources(workload), p.listGrownSources(reference.ListDataSources(workload.Document))...) {
-		if !slices.Contains(keys, source.Key) {
-			keys = append(keys, source.Key)
+	former := reference.ListDataSources(it.Live)
+	for _, r := range reference.ListDataSources(it.Document) {
+		source := r.Target
+		source.Name = manifest.FindCopiedName(source.Name)
+		isMoved := func(old reference.Reference) bool {
+			return old.Path == r.Path && old.Target != r.Target && manifest.FindCopiedName(old.Target.Name) == source.Name
+		}
+		if slices.ContainsFunc(former, isMoved) && !slices.Contains(keys, source) {
+			keys = append(keys, source)
 		}
 	}
 	return keys
-}
-
-// ListChangedSources returns the ConfigMaps and Secrets in which the plan changes or
-// removes a value that a workload restarts for.
-func (p *Set) ListChangedSources(workload *Item) (sources []*Item) {
-	if !workload.followsValues() {
-		return nil
-	}
-
-	for _, r := range reference.ListDataSources(workload.Document) {
-		source := p.findDataSource(r.Target)
-		if source == nil || slices.Contains(sources, source) || lower.HasTemplate(source.Document) {
-			continue
-		}
-
-		isReloaded := manifest.IsLiveConfig(source.Document) && !r.Is(reference.Environment)
-		if !isReloaded && slices.ContainsFunc(p.listChangedKeys(source), r.ReadsKey) {
-			sources = append(sources, source)
-		}
-	}
-	return sources
-}
-
-// listChangedKeys returns the existing keys of a ConfigMap or Secret that the plan
-// changes or removes.
-func (p *Set) listChangedKeys(source *Item) (keys []string) {
-	if source.Action != plan.Update && source.Action != plan.Replace {
-		return nil
-	}
-
-	wanted := order.ReadData(source.Result)
-	added := p.BuildChange(source).ListAddedKeys()
-	for key, old := range order.ReadData(source.Live) {
-		value, exists := wanted[key]
-		if (!exists || value != old) && !slices.Contains(added, key) {
-			keys = append(keys, key)
-		}
-	}
-	return keys
-}
-
-// findDataSource returns the item of a ConfigMap or Secret among the documents, or nil.
-func (p *Set) findDataSource(k object.Key) *Item {
-	i := slices.IndexFunc(p.Items, func(it *Item) bool { return it.Key == k && !it.Document.IsZero() })
-	if i < 0 {
-		return nil
-	}
-	return p.Items[i]
 }

@@ -175,23 +175,25 @@ func (p *drafter) decideAction(ctx context.Context, it *Item) (err error) {
 		if err := p.compareDocument(it); err != nil {
 			return err
 		}
-		p.Warnings.Add(fmt.Sprintf("%s keeps its current values: history does not store Secret values", it.Key))
+		if !manifest.IsValuesCopy(it.Document) {
+			p.Warnings.Add(fmt.Sprintf("%s keeps its current values: history does not store Secret values", it.Key))
+		}
 	}
 	if err := p.markTransientConsumer(it); err != nil {
 		return err
 	}
 	p.planExpiringJob(it)
 	(&ignorer{p.Set}).keepGrownSizes(it)
-	it.recreation = p.findRecreation(it)
+	if it.recreation, err = p.findRecreation(ctx, it); err != nil {
+		return err
+	}
 	if err := (&ignorer{p.Set}).planIgnoredFields(ctx, it); err != nil {
 		return err
 	}
 	if err := it.restorePodSettings(); err != nil {
 		return err
 	}
-	if err := (&versioner{p.Set}).planSecretVersions(it); err != nil {
-		return err
-	}
+
 	if it.mark = p.buildMark(it); it.Live.IsZero() {
 		it.Action = plan.Create
 		it.Object, err = addMark(it.Object, it.mark)

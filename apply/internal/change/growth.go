@@ -1,6 +1,7 @@
 package change
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -70,15 +71,20 @@ func listLarger(a, b object.Object) []volumeSize {
 // planTemplateGrowth keeps the pods of the StatefulSets that only a size makes replacements.
 func (p *grower) planTemplateGrowth(ctx context.Context) error {
 	for _, it := range p.Items {
-		if it.Action != plan.Update || !manifest.HasKind(it.Key, api.StatefulSet) {
+		isSet := manifest.HasKind(it.Key, api.StatefulSet)
+		if it.Action != plan.Update || !isSet && !manifest.HasKind(it.Key, api.Deployment) {
 			continue
 		}
 
-		// The last growth has made the release the owner of the fields that it carried.
-		if !it.Previous.IsZero() {
+		// The last recreation has made the release the owner of the fields that it carried.
+		mayCarry := !setsReplicas(it.Document) || bytes.Contains(it.Live.MemberJSON("spec"), []byte(record.AnnotationRestartedAt))
+		if mayCarry && !it.Previous.IsZero() {
 			if err := it.carryPodSettings(); err != nil {
 				return err
 			}
+		}
+		if !isSet {
+			continue
 		}
 
 		trial := *it

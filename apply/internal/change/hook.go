@@ -1,15 +1,18 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/writ-dev/writ/apply/internal/desired"
 	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/manifest"
+	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/plan"
 	"github.com/writ-dev/writ/apply/internal/protect"
 	"github.com/writ-dev/writ/apply/internal/record"
@@ -180,12 +183,33 @@ func (p *hookPlanner) buildHookInput() hook.Input {
 		return !desired.MatchesRecorded(h.Object, p.Record.Previous[h.Object.Key()])
 	}
 
+	hasChanges := slices.ContainsFunc(p.Items, changesObject) || slices.ContainsFunc(p.Hooks, changesHook)
+	isFromHelm := slices.ContainsFunc(p.Items, func(it *Item) bool { return manifest.IsFromHelm(it.Live) })
+
 	return hook.Input{
 		Release: p.DescribeForHooks(), Hooks: p.Hooks, Rollback: p.Rollback, RepeatsRevision: p.RepeatsRevision,
-		HasChanges: slices.ContainsFunc(p.Items, changesObject) || slices.ContainsFunc(p.Hooks, changesHook) || p.renamesUnfinished(),
+		HasChanges: hasChanges && !p.keepsApplication(isFromHelm) || p.renamesUnfinished(),
 		IsRenamed:  p.wasInstalledBeforeRename(),
-		IsFromHelm: slices.ContainsFunc(p.Items, func(it *Item) bool { return manifest.IsFromHelm(it.Live) }),
+		IsFromHelm: isFromHelm,
 	}
+}
+
+// keepsApplication reports whether the plan only adopts what Helm has installed, or applies the
+// same sources with other access rules.
+func (p *hookPlanner) keepsApplication(isFromHelm bool) bool {
+	spec := p.Record.Spec
+	if adopts := isFromHelm && spec.Revision == 0; !adopts && (spec.Digest != p.Given.Digest || p.Rollback > 0) {
+		return false
+	}
+
+	isInSpec := func(c plan.FieldChange) bool {
+		return !strings.HasPrefix(c.Path, ".metadata") && !strings.HasPrefix(c.Path, api.InJobTemplate)
+	}
+	return !slices.ContainsFunc(p.Items, func(it *Item) bool {
+		o := cmp.Or(it.Document, it.Live)
+		isAccess := order.OnlyGivesAccess(o) || api.OfferKind.Is(o)
+		return it.Action.IsWrite() && !isAccess && !manifest.IsValuesCopy(o) && (it.Action != plan.Update || slices.ContainsFunc(it.Changes, isInSpec))
+	})
 }
 
 // renamesUnfinished reports whether the plan renames a release whose hooks may still be due.

@@ -129,7 +129,6 @@ func (it *Item) lacksReplicas() bool {
 		return false
 	}
 
-	setsReplicas := func(doc object.Object) bool { return bytes.Contains(doc.MemberJSON("spec"), []byte(`"replicas":`)) }
 	return !it.Previous.IsZero() && !setsReplicas(it.Previous) && !setsReplicas(it.Document)
 }
 

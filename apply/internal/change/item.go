@@ -280,8 +280,3 @@ func (it *Item) MayChangeAccess() bool {
 
 // accessKinds decide about connections, together with the workloads.
 var accessKinds = []api.Kind{api.DependencyKind, api.OfferKind, api.Service, api.NetworkPolicy, api.Namespace, api.ServiceInstanceKind, api.ServiceClassKind, api.BlueprintKind}
-
-// LosesLabels reports whether a workload's pods lose the labels by which Writ's policies select them.
-func (it *Item) LosesLabels() bool {
-	return it.Action == plan.Update && lower.FindRelease(it.Live) != "" && lower.FindRelease(it.Result) == ""
-}

@@ -7,7 +7,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/writ-dev/writ/apply/internal/history"
-	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
@@ -32,7 +31,7 @@ func (p *drafter) buildMark(it *Item) string {
 
 	// A record that the user may not read can still list an adopted object.
 	mayHaveRival := it.Adopted && p.Record.MayMissOthers && (it.From == "" || owner != "")
-	if it.Unlisted || !p.needsMark(it.Key) && !mayHaveRival && owner != release && !p.needsMarkAfterRename(it) {
+	if it.Unlisted || !p.needsMark(it.Key) && !mayHaveRival && owner != release && !p.hasOldMark(it) {
 		return ""
 	}
 
@@ -89,10 +88,4 @@ func (p *pruner) mayPrune(live object.Object) bool {
 // hasOldMark reports whether an object's mark names the release that the plan renames.
 func (p *Set) hasOldMark(it *Item) bool {
 	return p.Renamed != nil && record.IsMarkedBy(it.Live, p.Renamed.Name())
-}
-
-// needsMarkAfterRename reports whether an object would name the wrong release without a new
-// mark. Package diagnose reads that name from the default policy.
-func (p *drafter) needsMarkAfterRename(it *Item) bool {
-	return p.hasOldMark(it) || (p.Record.Spec.PodLabel != "" && lower.IsDefaultPolicy(it.Document))
 }

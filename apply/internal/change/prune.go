@@ -162,7 +162,10 @@ func (p *pruner) exemptFromDeletion(ctx context.Context, it *Item, entry api.Inv
 		it.NoWait = true
 	case retainedFor > 0:
 		it.Action, it.RetainedFor = plan.Keep, retainedFor
-		it.Why = fmt.Sprintf("was renamed, and is kept for rollbacks while revision %d is in the history", retainedFor)
+		it.Why = fmt.Sprintf("is kept for rollbacks while revision %d is in the history", retainedFor)
+		if !it.Generated {
+			it.Why = "was renamed, and " + it.Why
+		}
 	case it.Key == api.Namespace.Key("", p.Namespace) && !p.Forget:
 		it.Action, it.Why = plan.Keep, "is kept until the release is deleted: it holds the release's history"
 	}
@@ -192,20 +195,22 @@ func (p *pruner) keepNonEmpty(ctx context.Context) error {
 	return err
 }
 
-// findRetention returns the last revision that uses a renamed Secret, or 0 if
+// findRetention returns the last revision that uses a renamed Secret or a copy of values, or 0 if
 // the object can be deleted. Only the Secret itself has the values that a
 // rollback to that revision needs.
 func (p *pruner) findRetention(entry api.InventoryItem, live object.Object) int64 {
-	if !secret.Is(live.Key()) || p.Forget || lower.HasTemplate(live) {
+	isCopy := manifest.IsValuesCopy(live)
+	if !secret.Is(live.Key()) && !isCopy || p.Forget || lower.HasTemplate(live) {
 		return 0
 	}
 	last := entry.RetainedFor
-	if last == 0 && p.isRenamed(live) {
+	if last == 0 && (isCopy || p.isRenamed(live)) {
 		last = p.Record.Spec.Revision
 	}
 	// Expiry waits for new documents, so that the plan after an apply is empty.
 	oldest := p.Record.Spec.Revision + 2 - int64(history.CountKept(p.options.KeepRevisions))
-	if last < oldest && p.Given.Digest != p.Record.Spec.Digest {
+	addsCopy := func(it *Item) bool { return it.Action == plan.Create && manifest.IsValuesCopy(it.Document) }
+	if last < oldest && (p.Given.Digest != p.Record.Spec.Digest || slices.ContainsFunc(p.Items, addsCopy)) {
 		return 0
 	}
 	return last
@@ -217,7 +222,7 @@ func (p *pruner) isRenamed(old object.Object) bool {
 	keys, _ := old.Tree()["data"].(map[string]any)
 	stem := old.Name()[:strings.LastIndex(old.Name(), "-")+1]
 	for doc := range manifest.All(p.Recorded) {
-		if k := doc.Key(); !secret.Is(k) || k.Namespace != old.Namespace() || !p.Record.Previous[k].IsZero() {
+		if k := doc.Key(); !secret.Is(k) || manifest.IsValuesCopy(doc) || k.Namespace != old.Namespace() || !p.Record.Previous[k].IsZero() {
 			continue
 		}
 		data, _ := secret.Fold(doc.Tree())["data"].(map[string]any)

@@ -1,13 +1,20 @@
 package change
 
 import (
+	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/record"
+	"github.com/writ-dev/writ/apply/internal/workload"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 )
 
 // On Kubernetes, an apply can stop between deleting a workload and creating it again around
@@ -15,14 +22,68 @@ import (
 
 const replicasField = ".spec.replicas"
 
-// findRecreation returns the journal's entry for a missing workload, or nil.
-func (p *drafter) findRecreation(it *Item) *api.Recreation {
+// findRecreation returns what a missing workload inherits, or nil: from itself if an interrupted
+// apply has deleted it, and otherwise from the workload that it replaces.
+func (p *drafter) findRecreation(ctx context.Context, it *Item) (*api.Recreation, error) {
+	if !it.Live.IsZero() || !api.Deployment.Is(it.Document) && !api.StatefulSet.Is(it.Document) {
+		return nil, nil
+	}
+
 	for _, r := range p.Record.Spec.Journal.Recreating {
-		if r.Key == it.Key && it.Live.IsZero() {
-			return &r
+		if r.Key == it.Key {
+			return &r, nil
 		}
 	}
-	return nil
+
+	isAutoscaled, err := p.isAutoscaled(ctx, it.Key)
+	if err != nil || !isAutoscaled && setsReplicas(it.Document) {
+		return nil, err
+	}
+
+	predecessor := p.findPredecessor(it, isAutoscaled)
+	if _, replicas := workload.ReadPods(predecessor); replicas > 1 {
+		return &api.Recreation{Key: predecessor.Key(), Replicas: new(int32(replicas))}, nil
+	}
+	return nil, nil
+}
+
+// findPredecessor returns the pruned workload that a new one most likely replaces, or the zero Object.
+// Documents do not declare renames. An autoscaler corrects a wrong guess, so it needs no evidence.
+func (p *drafter) findPredecessor(it *Item, isAutoscaled bool) (found object.Object) {
+	listImages := func(o object.Object) []string {
+		return reference.Node{Value: o.Tree()}.Texts("spec.template.spec.containers.image")
+	}
+	next, _ := api.PodTemplate(it.Document)
+
+	best := []int{0, 0, 0}
+	for _, entry := range p.Record.Spec.Inventory {
+		k := record.ItemKey(entry)
+		live := p.Cluster.Recall(k)
+		if p.Written[k] || live.IsZero() || k.Namespace != it.Key.Namespace || !api.Deployment.Is(live) && !api.StatefulSet.Is(live) || lower.IsOfInstance(live) {
+			continue
+		}
+
+		old, _ := api.PodTemplate(live)
+		_, replicas := workload.ReadPods(live)
+		score := []int{0, 0, int(replicas)}
+		if slices.Equal(listImages(live), listImages(it.Document)) {
+			score[0] = 1
+		}
+		for name, value := range old.Labels {
+			if next.Labels[name] == value {
+				score[1]++
+			}
+		}
+
+		if (isAutoscaled || score[0] > 0 && !setsReplicas(p.Record.Previous[k])) && slices.Compare(score, best) > 0 {
+			found, best = live, score
+		}
+	}
+	return found
+}
+
+func setsReplicas(doc object.Object) bool {
+	return !doc.IsZero() && bytes.Contains(doc.MemberJSON("spec"), []byte(`"replicas":`))
 }
 
 // restorePodSettings is carryPodSettings for a workload that is already deleted.
@@ -36,6 +97,9 @@ func (it *Item) restorePodSettings() (err error) {
 	_, isSet, _ := unstructured.NestedFieldNoCopy(tree, "spec", "replicas")
 	if r.Replicas != nil && (!isSet || it.Ignores(replicasField)) {
 		it.Why = fmt.Sprintf("an interrupted apply deleted it; it keeps its %d replicas", *r.Replicas)
+		if r.Key != it.Key {
+			it.Why = fmt.Sprintf("starts with the %d replicas of %s", *r.Replicas, r.Key)
+		}
 		if err := unstructured.SetNestedField(tree, json.Number(fmt.Sprint(*r.Replicas)), "spec", "replicas"); err != nil {
 			return err
 		}

@@ -71,7 +71,7 @@ func (p *pruner) planSelectorChange(ctx context.Context, it *Item) (sets []objec
 		return nil, nil
 	}
 	it.KeepsPods = true
-	return sets, nil
+	return sets, it.carryPodSettings()
 }
 
 // findFormerOwner returns the name of the Deployment that made a pruned ReplicaSet, or "".

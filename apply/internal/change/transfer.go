@@ -51,12 +51,15 @@ func (p *transferPlanner) planTransfer(ctx context.Context, it *Item) error {
 	}
 	t.takeStaleDefaults(it)
 	t.takeAdded(it.added)
+	if !it.comparison.repeated {
+		t.takeConfirmed(manifest.PrepareTree(it.Kind, it.Key, it.Document.Tree()))
+	}
 	if t.drops(replicasPath) {
 		autoscaled, err := p.isAutoscaled(ctx, it.Key)
 		if err != nil {
 			return err
 		}
-		if autoscaled { // else the apply would reset the field to 1
+		if autoscaled || it.IsScaledByOthers { // else the apply would reset the field to 1
 			t.release.Insert(replicasPath)
 		}
 	}
@@ -239,5 +242,25 @@ func (t *transfer) takeAdded(paths []fieldpath.Path) {
 		if len(paths) > 0 && isManual(e.Manager) {
 			t.take, t.from = t.take.Union(fieldpath.NewSet(paths...)), append(t.from, e.Manager)
 		}
+	}
+}
+
+// takeConfirmed takes the fields that were set by hand to what a document has now, or had before.
+// A hotfix that is committed would otherwise conflict with the next change.
+func (t *transfer) takeConfirmed(doc map[string]any) {
+	applied := ownership.FindApplied(t.entries, api.ManagerApply)
+	for _, e := range t.entries {
+		if !isManual(e.Manager) || e.Subresource == "status" {
+			continue
+		}
+
+		e.Fields.Iterate(func(path fieldpath.Path) {
+			wanted, isSet := ownership.FindValue(doc, path)
+			live, _ := ownership.FindValue(t.live, path)
+			if applied.Has(path) || isSet && manifest.Equal(wanted, live) {
+				t.take.Insert(path.Copy())
+				t.from = append(t.from, e.Manager)
+			}
+		})
 	}
 }

@@ -139,12 +139,6 @@ func hasSameTemplate(a, b object.Object) bool {
 func (p *Set) ListPolicyEnds() []string {
 	ends := map[string]bool{}
 	for _, it := range p.Items {
-		if it.LosesLabels() {
-			for _, namespace := range append(lower.ListUnenforcedNamespaces(it.Live), it.Key.Namespace) {
-				ends[namespace] = true
-			}
-		}
-
 		for _, o := range []object.Object{it.Live, it.Result} {
 			if !lower.IsPolicy(o) {
 				continue
@@ -182,4 +176,15 @@ func (p *Set) Overlay(live []object.Object) (before, after map[object.Key]object
 		}
 	}
 	return before, after
+}
+
+// PlanProbe returns the test of the network plugin if the release enforces for the first time, and otherwise nil.
+func (p *Set) PlanProbe() *plan.Probe {
+	i := slices.IndexFunc(p.Items, func(it *Item) bool { return lower.IsDefaultPolicy(it.Document) })
+	if i < 0 || slices.ContainsFunc(slices.Collect(maps.Values(p.Record.Previous)), lower.IsDefaultPolicy) {
+		return nil
+	}
+	return &plan.Probe{
+		Namespace: p.Items[i].Key.Namespace, Image: p.Given.Kubernetes.GetProbeImage(), IsOpenShift: p.Facts.IsOpenShift(), LacksNodes: !p.Facts.MayRunPods(),
+	}
 }

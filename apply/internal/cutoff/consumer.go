@@ -17,9 +17,7 @@ import (
 func (f *finder) checkDependencies() {
 	for _, d := range f.Before.Declared {
 		consumer := d.FindConsumer()
-		if !d.Admitted && f.IsOwn(d.Source) {
-			f.checkLostLabels(d)
-		}
+
 		if d.Admitted || f.IsOwn(d.Source) || !f.IsOwn(d.Backend) || f.After.Objects[consumer].IsZero() {
 			continue
 		}
@@ -40,35 +38,11 @@ func (f *finder) checkDependencies() {
 	}
 }
 
-// checkLostLabels covers a consumer of the release that stops having the labels by which Offers admit it.
-func (f *finder) checkLostLabels(d access.Connection) {
-	consumer := d.FindConsumer()
-	next := f.After.Objects[consumer]
-	if next.IsZero() || lower.FindRelease(next) != "" || d.Service.Name == "" || f.IsOwn(d.Service) {
-		return
-	}
-
-	c := CutOff{
-		Caller: formatWorkload(consumer), Target: d.Service.Namespace + "/" + d.Service.Name, Evidence: "declared",
-		Hint: "set kubernetes.dependencies to provision, which keeps the labels by which an Offer admits its pods",
-	}
-	if !f.SeesWorkloads(d.Service.Namespace) {
-		f.record(c, access.Allow, access.Unknown)
-		return
-	}
-
-	wasOpen := f.Before.Policies.FindObstacle(consumer, d.Backend, d.TargetPort, d.Protocol) == nil
-	if wasOpen && f.After.Policies.FindObstacle(consumer, d.Backend, d.TargetPort, d.Protocol) != nil {
-		c.Target = nameTarget(d)
-		f.record(c, access.Allow, access.Deny)
-	}
-}
-
 // warnOfOldPods covers a consumer whose template has labels that its pods may still lack.
 func (f *finder) warnOfOldPods(consumer, backend object.Key) {
 	wasIsolated, _ := f.Before.Policies.IsIsolated(backend)
 	isIsolated, _ := f.After.Policies.IsIsolated(backend)
-	if wasIsolated || !isIsolated {
+	if wasIsolated || !isIsolated || lower.FindRelease(f.After.Objects[consumer]) == "" {
 		return
 	}
 
@@ -85,7 +59,7 @@ func (f *finder) adviseConsumer(consumer object.Key, endpoints []access.Connecti
 	for _, e := range endpoints {
 		obstacle := f.After.Policies.FindObstacle(consumer, e.Backend, e.TargetPort, e.Protocol)
 		if obstacle != nil && obstacle.Workload == consumer {
-			return "leave the pods' labels and port numbers as they are; or else apply that release right after this one, since its policy names the old labels and ports"
+			return "leave the pods' labels as they are, and give the port a number that they have not used; or else apply that release right after this one"
 		}
 	}
 	return fmt.Sprintf("give the Service an Offer that admits //%s:%s", consumer.Namespace, consumer.Name)
@@ -176,7 +150,7 @@ func (f *finder) checkIncoming(namespace string, c api.ObservedConnection) {
 	}
 	is := f.After.Policies.EvaluateIncoming(namespace, c)
 	if is == access.Unknown && c.Peer.Namespace != "" && !f.SeesWorkloads(c.Peer.Namespace) {
-		cut.Hint = "ask its owner whether its pods have the labels that you admit; an Offer needs the pod labels of a release with provision or enforce"
+		cut.Hint = "ask its owner whether its pods have the labels that you admit"
 	}
 	f.record(cut, f.Before.Policies.EvaluateIncoming(namespace, c), is)
 }

@@ -25,7 +25,9 @@ import (
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/chartaccess"
 )
 
 // Options say what is planned.
@@ -46,6 +48,10 @@ type Options struct {
 	KnownOrigins *record.Origins
 	// HasDefaults says that the bundle has all the defaults that it is to get.
 	HasDefaults bool
+	// IsCompiled says that the bundle has no declarations left for Kubernetes.
+	IsCompiled bool
+	// Restarted are the workloads whose pods are replaced anyway, so that they get new defaults.
+	Restarted []object.Key
 	// Forget deletes the release, and SkipsDeleteHooks does so without hooks.
 	Forget, SkipsDeleteHooks bool
 	// Adopt allows taking over other releases, and so do FormerReleases for these.
@@ -73,6 +79,8 @@ type State struct {
 	// Given is the bundle before it is compiled, and Written has the objects of its documents.
 	Given   *render.Bundle
 	Written map[object.Key]bool
+	// FormerValues are the copies of Secrets that only a rollback needs.
+	FormerValues []object.Key
 	// Recorded has the documents of the next revision, and Origins their source positions.
 	Recorded *render.Bundle
 	Origins  record.Origins
@@ -80,6 +88,8 @@ type State struct {
 	Bundle *render.Bundle
 	// Skipped are recorded and not applied. If the release has such an object, it stays as it is.
 	Skipped map[object.Key]bool
+	// Withheld has the Jobs as they would be if they ran again.
+	Withheld map[object.Key]object.Object
 	// Untouched are the objects that a repair leaves alone.
 	Untouched map[object.Key]bool
 	// Unlisted is the release's new Namespace if no document has it. It stays outside the release.
@@ -107,9 +117,10 @@ type builder struct{ *State }
 func Build(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*State, error) {
 	p := builder{&State{
 		Options: o, Cluster: state.New(c, manifest.All(b)), Given: b, Skipped: map[object.Key]bool{}, Untouched: map[object.Key]bool{},
+		Withheld: map[object.Key]object.Object{},
 	}}
 
-	for _, step := range []func(context.Context) error{p.readRecord, p.compile, p.readLive, p.selectDocuments} {
+	for _, step := range []func(context.Context) error{p.readRecord, p.readWritten, p.versionValues, p.compile, p.readLive, p.selectDocuments} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}
@@ -136,7 +147,7 @@ func (p *builder) readRecord(ctx context.Context) (err error) {
 		return err
 	}
 	if !p.IsFromHistory() && !p.HasDefaults { // a revision is restored as it was
-		if p.Bundle, err = p.Bundle.WithDefaults(); err != nil {
+		if p.Bundle, err = addDefaults(p.Bundle); err != nil {
 			return err
 		}
 	}
@@ -145,6 +156,15 @@ func (p *builder) readRecord(ctx context.Context) (err error) {
 		return err
 	}
 	return p.resolveIdentity(ctx)
+}
+
+// addDefaults completes the documents of a release as it is to be deployed.
+func addDefaults(b *render.Bundle) (*render.Bundle, error) {
+	b, err := b.WithDefaults()
+	if err != nil {
+		return b, err
+	}
+	return chartaccess.Add(b)
 }
 
 // placeGiven sets p.Bundle and p.Written from p.Given.
@@ -158,6 +178,18 @@ func (p *builder) placeGiven(ctx context.Context) (err error) {
 		p.Written[doc.Key()] = true
 	}
 	return nil
+}
+
+// readWritten reads the previous documents, and the objects that the compilation compares with.
+func (p *builder) readWritten(ctx context.Context) error {
+	var reads errgroup.Group
+	reads.Go(func() error { return p.Record.LoadPrevious(ctx, p.Cluster.Client) })
+
+	keys := slices.DeleteFunc(p.ListKeys(), func(k object.Key) bool {
+		_, hasPods := reference.FindPodTemplate(k)
+		return !hasPods && !manifest.HasKind(k, api.ConfigMap) && !secret.Is(k) && !manifest.HasKind(k, api.Namespace)
+	})
+	return cmp.Or(p.Cluster.Expect(ctx, keys), reads.Wait())
 }
 
 // compile replaces the documents that the server cannot act on, and separates the hooks.
@@ -190,12 +222,9 @@ func (p *builder) compile(ctx context.Context) (err error) {
 	return p.separateHooks()
 }
 
-// readLive reads the objects that the plan is about, and their previous documents.
+// readLive reads the objects that the plan is about.
 func (p *builder) readLive(ctx context.Context) (err error) {
-	var reads errgroup.Group
-	reads.Go(func() error { return p.Record.LoadPrevious(ctx, p.Cluster.Client) })
-	liveErr := p.Cluster.Expect(ctx, p.ListKeys())
-	if err := cmp.Or(reads.Wait(), liveErr); err != nil {
+	if err := p.Cluster.Expect(ctx, p.ListKeys()); err != nil {
 		return err
 	}
 

@@ -1,6 +1,7 @@
 package desired
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -8,11 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/manifest"
-	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/plan"
 	"github.com/writ-dev/writ/apply/internal/record"
 	"github.com/writ-dev/writ/apply/internal/state"
@@ -22,6 +20,7 @@ import (
 	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/chartaccess"
 )
 
 // minSeed is the least length of a seed for credentials, in bytes.
@@ -34,11 +33,14 @@ const minSeed = 32
 // there are any, seed must be at least 32 bytes long, secret, and the same in every
 // call. The seed also keys the digests by which pods restart for new Secret values.
 func ExportForKubernetes(b *render.Bundle, release, seed string) (_ *render.Bundle, warnings []string, err error) {
-	if b, err = b.WithDefaults(); err != nil {
+	if err := b.CheckCharts(); err != nil {
+		return nil, nil, err
+	}
+	if b, err = addDefaults(b); err != nil {
 		return nil, nil, err
 	}
 
-	b, untracked, err := exportSecretVersions(b, seed)
+	b, untracked, err := StampValues(b, seed)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -73,31 +75,40 @@ func AddSettings(o lower.Options, b *render.Bundle) lower.Options {
 // ciphertextPrefix starts a value that SOPS has encrypted. It is not valid base64.
 const ciphertextPrefix = "ENC["
 
-// exportSecretVersions makes exported pod templates change with the Secret values that
-// they read. An export has no live Secret to compare with, so a version is the value's
-// ciphertext, or else a digest that is keyed with the seed. Without a seed, a value in
-// clear has no version, and its Secret gets a warning.
-func exportSecretVersions(b *render.Bundle, seed string) (_ *render.Bundle, warnings []string, err error) {
-	values, err := indexSecretValues(b)
+// StampValues makes pod templates change with the values that they read, for a tool that has no
+// cluster to compare with. A Secret's value counts by its ciphertext, or else by a digest that is
+// keyed with the seed. Without a seed, a value in clear does not count, and its Secret gets a warning.
+func StampValues(b *render.Bundle, seed string) (_ *render.Bundle, warnings []string, err error) {
+	exported, err := b.ExportCiphertext()
 	if err != nil {
 		return nil, nil, err
 	}
 
+	sources := map[object.Key]object.Object{}
+	for doc := range manifest.All(exported) {
+		sources[doc.Key()] = doc
+	}
+
 	documents := slices.Clone(b.Documents)
 	for i, d := range documents {
-		if !manifest.RestartsForValues(d.Object) {
+		if !render.RestartsForValues(d.Object) {
 			continue
 		}
 
-		digest, untracked := values.digestReads(d.Object, seed)
-		documents[i].Object, err = SetTemplateVersions(d.Object, digest)
-		if err != nil {
-			return nil, nil, err
+		var entries []string
+		for k, references := range manifest.ListValueReferences(d.Object, func(k object.Key) object.Object { return sources[k] }) {
+			for key, value := range manifest.ReadValues(sources[k]).Select(references) {
+				if secret.Is(k) && !strings.HasPrefix(value, ciphertextPrefix) {
+					if value = signValue(k.String()+" "+key.Key+" "+value, seed); value == "" {
+						warnings = append(warnings, fmt.Sprintf(
+							"a change of %s will not restart its readers; encrypt it, or pass --seed-file with a secret of at least %d bytes", k, minSeed))
+					}
+				}
+				entries = append(entries, fmt.Sprintf("%s %q %q %q", k.Kind, k.Name, key.Key, value))
+			}
 		}
-
-		for _, k := range untracked {
-			warnings = append(warnings, fmt.Sprintf(
-				"a change of %s will not restart its readers; encrypt it, or pass --seed-file with a secret of at least %d bytes", k, minSeed))
+		if documents[i].Object, err = stampTemplate(d.Object, entries); err != nil {
+			return nil, nil, err
 		}
 	}
 
@@ -105,52 +116,28 @@ func exportSecretVersions(b *render.Bundle, seed string) (_ *render.Bundle, warn
 	return b.WithDocuments(documents), slices.Compact(warnings), nil
 }
 
-// secretValues has the values of each Secret by key, in base64 or as ciphertext.
-type secretValues map[object.Key]map[string]string
-
-func indexSecretValues(b *render.Bundle) (secretValues, error) {
-	exported, err := b.ExportCiphertext()
-	if err != nil {
-		return nil, err
+// signValue returns "" if the seed is too short.
+func signValue(text, seed string) string {
+	if len(seed) < minSeed {
+		return ""
 	}
 
-	values := secretValues{}
-	for doc := range manifest.All(exported) {
-		if !secret.Is(doc.Key()) {
-			continue
-		}
-
-		folded, err := object.FromTree(secret.Fold(doc.Tree()))
-		if err != nil {
-			return nil, err
-		}
-		values[doc.Key()] = order.ReadData(folded)
-	}
-	return values, nil
+	mac := hmac.New(sha256.New, []byte(seed))
+	mac.Write([]byte(text))
+	return fmt.Sprintf("%x", mac.Sum(nil))
 }
 
-// digestReads returns a digest of the values that a workload reads, and the Secrets whose
-// values it cannot cover.
-func (v secretValues) digestReads(workload object.Object, seed string) (digest string, untracked []object.Key) {
-	var entries []string
-	for _, r := range reference.ListDataSources(workload) {
-		for key, value := range v[r.Target] {
-			entry := r.Target.String() + " " + key + " " + value
-
-			switch {
-			case !r.ReadsKey(key):
-			case strings.HasPrefix(value, ciphertextPrefix):
-				entries = append(entries, entry)
-			case len(seed) >= minSeed:
-				mac := hmac.New(sha256.New, []byte(seed))
-				mac.Write([]byte(entry))
-				entries = append(entries, fmt.Sprintf("%x", mac.Sum(nil)))
-			default:
-				untracked = append(untracked, r.Target)
-			}
-		}
+func stampTemplate(workload object.Object, entries []string) (object.Object, error) {
+	if len(entries) == 0 {
+		return workload, nil
 	}
-	return DigestLines(entries), untracked
+
+	slices.Sort(entries)
+	digest := fmt.Sprintf("%.8x", sha256.Sum256([]byte(strings.Join(entries, "\n"))))
+
+	tree := workload.Tree()
+	reference.Node{Value: tree}.Get("spec.template").EnsureMap("metadata").EnsureMap("annotations").SetText(api.AnnotationValuesDigest, digest)
+	return object.FromTree(tree)
 }
 
 // Precompiled is an offline prediction of the documents that a plan for Kubernetes
@@ -161,6 +148,8 @@ type Precompiled struct {
 	Documents []render.Document
 	// Errors lists the problems that would make the plan fail on any cluster.
 	Errors diag.List
+	// Settings are those that the documents were compiled with.
+	Settings render.Kubernetes
 }
 
 // Precompile compiles a release for Kubernetes with the settings in b.Kubernetes,
@@ -169,7 +158,16 @@ func Precompile(b *render.Bundle, release string) (p Precompiled) {
 	if b == nil {
 		return p
 	}
-	p.Documents, p.Errors = lower.Predict(b.Documents, AddSettings(lower.Options{Release: release}, b))
+	o := AddSettings(lower.Options{Release: release}, b)
+	declares := slices.ContainsFunc(b.Documents, func(d render.Document) bool { return lower.IsDeclaration(d.Object) })
+	if !b.DescribesRelease && !declares {
+		o.Settings.Dependencies = cmp.Or(o.Settings.Dependencies, render.DependenciesSkip)
+	} else {
+		b, _ = chartaccess.Add(b) // a plan reports its error
+	}
+
+	p.Settings = o.Settings
+	p.Documents, p.Errors = lower.Predict(b.Documents, o)
 	for _, d := range b.Documents {
 		if k := d.Object.Key(); record.IsReserved(k) {
 			p.Errors = append(p.Errors, diag.Diagnostic{Code: CodeRecord, Pos: d.Origin.Pos, Object: k.String(), Message: ReservedMessage, Hint: ReservedHint})
@@ -185,38 +183,10 @@ const (
 	ReservedHint    = "rename it"
 )
 
-// DigestLines returns a short digest of a set of lines, or "" if there are none.
-func DigestLines(lines []string) string {
-	if len(lines) == 0 {
-		return ""
-	}
-
-	sorted := slices.Compact(slices.Sorted(slices.Values(lines)))
-	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(strings.Join(sorted, "\n"))))
-}
-
-// SetTemplateVersions makes the pods of a workload change with a digest of Secret versions.
-func SetTemplateVersions(workload object.Object, text string) (object.Object, error) {
-	return SetVersionsAnnotation(workload, text, "spec", "template", "metadata")
-}
-
-// SetVersionsAnnotation sets api.AnnotationSecretVersions in the metadata at a path,
-// unless text is empty.
-func SetVersionsAnnotation(o object.Object, text string, path ...string) (object.Object, error) {
-	if text == "" {
-		return o, nil
-	}
-
-	tree := o.Tree()
-	if err := unstructured.SetNestedField(tree, text, append(path, "annotations", api.AnnotationSecretVersions)...); err != nil {
-		return o, fmt.Errorf("annotate %s: %w", o.Key(), err)
-	}
-	return object.FromTree(tree)
-}
-
 // ListKeys returns the set of objects that the release would contain after applying b,
 // including those generated for o.Target.
 func ListKeys(ctx context.Context, c api.Client, b *render.Bundle, o plan.Ref) (map[object.Key]bool, error) {
+	b, _ = chartaccess.Add(b) // its own plan reports errors
 	b, err := state.NewKinds(c, manifest.All(b)).Place(ctx, b, o.Namespace, o.Target)
 	if err != nil {
 		return nil, err

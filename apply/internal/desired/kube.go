@@ -1,12 +1,15 @@
 package desired
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/writ-dev/writ/apply/converge"
+	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/manifest"
 	"github.com/writ-dev/writ/apply/internal/plan"
@@ -20,9 +23,11 @@ import (
 // result, so a rollback has only its credentials to fill in.
 func (p *builder) lowerDocuments(ctx context.Context) error {
 	documents, warnings, err := compileDocuments(p.Bundle, lower.Options{
-		Release: cmp.Or(p.Record.Spec.PodLabel, p.Release),
-		Synced:  p.IsSynced,
-		GetLive: func(k object.Key) (object.Object, error) { return request.Get(ctx, p.Cluster.Client, k) },
+		Release:     p.Release,
+		IsCompiled:  p.Rollback > 0 || p.IsCompiled,
+		GetPrevious: func(k object.Key) (object.Object, error) { return p.readPrevious(ctx, k) },
+		Synced:      p.IsSynced,
+		GetLive:     func(k object.Key) (object.Object, error) { return request.Get(ctx, p.Cluster.Client, k) },
 		GetService: func(k object.Key) (object.Object, error) {
 			if _, pruned := p.Record.UIDs[k]; pruned {
 				return object.Object{}, nil
@@ -43,10 +48,45 @@ func (p *builder) lowerDocuments(ctx context.Context) error {
 	if p.Bundle, err = p.Cluster.Kinds.Place(ctx, p.Bundle.WithDocuments(documents), p.Namespace, plan.Kube); err != nil {
 		return err
 	}
-	if err := p.skipUnservedSources(ctx); err != nil {
+	if err := cmp.Or(p.withholdFromJobs(ctx), p.skipUnservedSources(ctx)); err != nil {
 		return err
 	}
 	return p.adoptRetainedData(ctx)
+}
+
+// readPrevious returns an object as it is in the cluster, or else its last document.
+func (p *builder) readPrevious(ctx context.Context, k object.Key) (object.Object, error) {
+	live, err := p.Cluster.Get(ctx, k)
+	return cmp.Or(live, p.Record.Previous[k]), err
+}
+
+// withholdFromJobs leaves the Jobs that have run as they are, and notes their current form in p.Withheld.
+func (p *builder) withholdFromJobs(ctx context.Context) error {
+	for i, d := range p.Bundle.Documents {
+		k := d.Object.Key()
+		spec, _ := hook.Parse(d.Object) // separateHooks validates it
+		if !api.Job.Is(d.Object) && !api.Pod.Is(d.Object) || spec.Runs() || p.Rollback > 0 || slices.Contains(p.Restarted, k) {
+			continue
+		}
+
+		previous, err := p.readPrevious(ctx, k)
+		if err != nil {
+			return err
+		}
+		if previous.IsZero() {
+			continue
+		}
+
+		withheld, err := lower.Withhold(d.Object, previous)
+		if err != nil {
+			return err
+		}
+		if !bytes.Equal(withheld.JSON(), d.Object.JSON()) {
+			p.Withheld[k] = d.Object
+			p.Bundle.Documents[i].Object = withheld
+		}
+	}
+	return nil
 }
 
 func (p *builder) skipUnservedSources(ctx context.Context) (err error) {

@@ -46,9 +46,6 @@ func (p *builder) resolveIdentity(ctx context.Context) error {
 		}}
 	}
 
-	if label := r.FindFreePodLabel(p.Release); r.Object.IsZero() && label != p.Release {
-		r.Spec.PodLabel = label
-	}
 	return nil
 }
 
@@ -60,7 +57,7 @@ func (p *State) IsSibling(h *record.Holder) bool {
 	return slices.Contains(p.Given.Siblings, h.Object.Name())
 }
 
-// inheritRecord gives p.Record the pod label, the protections and the progress of p.Renamed.
+// inheritRecord gives p.Record the protections and the progress of p.Renamed.
 func (p *builder) inheritRecord(ctx context.Context) error {
 	r, old := p.Record, p.Renamed
 	if err := old.LoadPrevious(ctx, p.Cluster.Client); err != nil {
@@ -70,9 +67,7 @@ func (p *builder) inheritRecord(ctx context.Context) error {
 	if !slices.Contains(r.Spec.RenamedFrom, old.Identify()) {
 		r.Spec.RenamedFrom = slices.DeleteFunc(slices.Clone(old.Spec.RenamedFrom), func(former api.FormerRelease) bool { return former.Name == p.Release })
 		r.Spec.RenamedFrom = append(r.Spec.RenamedFrom, old.Identify())
-		if !p.Target.ServesWritKinds() {
-			r.Spec.PodLabel = old.GetPodLabel()
-		}
+
 	}
 
 	if r.Spec.Revision > 0 {

@@ -13,6 +13,7 @@ import (
 	"github.com/writ-dev/writ/apply/secret"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 )
@@ -45,7 +46,16 @@ func (p *builder) skipLostSecrets() {
 		if len(lost) == 0 {
 			return ""
 		}
-		return "the value of " + display.ListSome(lost) + " cannot be restored, because history keeps no Secret values; pods that need it will not start until you apply that revision's sources [APPLY005]"
+		why := "the value of " + display.ListSome(lost) + " cannot be restored, because history keeps no Secret values"
+		readsIt := func(d render.Document) bool {
+			return slices.ContainsFunc(reference.ListDataSources(d.Object), func(r reference.Reference) bool {
+				return r.Target == doc.Key() && (len(r.Keys) == 0 || slices.ContainsFunc(r.Keys, func(k reference.Node) bool { return slices.Contains(lost, k.Text("")) }))
+			})
+		}
+		if !slices.ContainsFunc(p.Bundle.Documents, readsIt) {
+			return why + "; no pod of this release reads it there [APPLY005]"
+		}
+		return why + "; pods that need it will not start until you apply that revision's sources [APPLY005]"
 	})
 }
 

@@ -61,6 +61,7 @@ func Assess(ctx context.Context, in Input) (*Result, error) {
 	result.Opened = connections.Opened
 	result.Closed = connections.Closed
 	result.CutOffs = connections.CutOffs
+	result.Isolations = connections.Isolations
 	result.Warnings.Add(connections.Warnings...)
 	return result, err
 }

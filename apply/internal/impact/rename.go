@@ -36,9 +36,6 @@ func PlanHandover(ctx context.Context, p *change.Set) (h Handover, _ error) {
 
 		rest := *old
 		rest.Spec.Inventory = remaining
-		if old.GetPodLabel() == p.Record.Spec.PodLabel { // The old release may be applied again.
-			rest.Spec.PodLabel = p.Record.FindFreePodLabel(old.Object.Name())
-		}
 		holders[old.Object.Key()] = &rest
 
 		h.Rename = &plan.Rename{From: old.Object.Name()}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/writ-dev/writ/apply/internal/change"
+	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/manifest"
 	"github.com/writ-dev/writ/apply/internal/order"
@@ -15,6 +16,7 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
 )
 
 // risks derives the risks of a plan from its other fields.
@@ -67,6 +69,17 @@ func (p risks) findRisks() (risks []plan.Risk) {
 		risks = append(risks, plan.Risk{
 			Name: "cut-off:" + strings.ToLower(strings.ReplaceAll(c.Caller, " ", "/")), Kind: plan.RiskCutOff,
 			Text: "cuts off " + c.String(), Details: []string{"to keep the connection, " + c.Hint},
+		})
+	}
+
+	for _, i := range p.Isolations {
+		risks = append(risks, plan.Risk{
+			Name: "isolate:" + i.Namespace, Kind: plan.RiskCutOff,
+			Text: fmt.Sprintf("begins to deny the undeclared connections of %s in %s, and it is unknown which those are", display.ListSome(i.Workloads), i.Namespace),
+			Details: []string{
+				"to find them first: run 'writ observer install', and later 'writ suggest --write'",
+				"to apply without enforcement: set 'kubernetes: {dependencies: provision}' in " + render.ProjectFile,
+			},
 		})
 	}
 

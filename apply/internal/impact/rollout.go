@@ -39,7 +39,7 @@ func (p *assessor) listRollouts() (out []plan.Rollout, capacity []plan.Capacity)
 		if had > 0 && slices.Contains(p.input.Schedule.Restarted, it.Key) {
 			out = append(out, plan.Rollout{Key: it.Key, Starts: cmp.Or(has, had), Stops: had, Rebound: true})
 		} else if it.Action != plan.Unchanged && r.ChangesPods() {
-			r.Sources = p.ListRestartSources(it)
+			r.Sources = it.ListRestartSources()
 			out = append(out, r)
 		}
 	}

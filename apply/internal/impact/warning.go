@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/writ-dev/writ/apply/internal/change"
 	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/manifest"
@@ -19,7 +18,7 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/ownership"
 	"github.com/writ-dev/writ/cluster/reference"
-	"github.com/writ-dev/writ/render/annotation"
+	"github.com/writ-dev/writ/render"
 )
 
 // predictProblems warns of what the cluster will accept, but not do as the documents suggest.
@@ -34,7 +33,6 @@ func (p *assessor) predictProblems(ctx context.Context) error {
 		}
 	}
 	p.warnOfStaleReaders()
-	p.warnOfEarlyRestarts()
 	p.warnAboutPredecessors()
 
 	var namespaces []string
@@ -93,7 +91,7 @@ func (p *assessor) warnOfStaleReaders() {
 		for _, it := range p.Items {
 			spec, n := workload.ReadPods(it.Result)
 			keepsPods := spec != nil && n > 0 && it.Action != plan.Create && !rolled[it.Key]
-			followsValues := manifest.RestartsForValues(it.Document) || manifest.HasKind(it.Key, api.Job) // a Job runs once
+			followsValues := spec != nil && render.RestartsForValues(it.Result) || manifest.HasKind(it.Key, api.Job) // a Job runs once
 			if keepsPods && it.Key.Namespace == source.Key.Namespace && readsEnvironment(it.Result, source.Key) && !followsValues {
 				names = append(names, it.Key.String())
 			}
@@ -110,28 +108,6 @@ func readsEnvironment(workload object.Object, k object.Key) bool {
 		return false // saves decoding it
 	}
 	return slices.ContainsFunc(reference.List(workload, reference.Environment), func(r reference.Reference) bool { return r.Target == k })
-}
-
-// readWave returns the wave that a document declares.
-func readWave(it *change.Item) int {
-	wave, _ := annotation.ParseWave(it.Document) // package schedule reports an invalid one
-	return wave
-}
-
-// warnOfEarlyRestarts names the workloads whose new pods start before their values change.
-func (p *assessor) warnOfEarlyRestarts() {
-	for _, it := range p.Items {
-		if it.Action == plan.Unchanged {
-			continue
-		}
-
-		for _, source := range p.ListChangedSources(it) {
-			if readWave(source) > readWave(it) {
-				p.result.Warnings.Add(fmt.Sprintf(
-					"%s changes in a later wave than %s, whose new pods get the old values; move it into the same wave or an earlier one", source.Key, it.Key))
-			}
-		}
-	}
 }
 
 // warnAboutPredecessors says, for each tool whose objects the plan adopts, how to

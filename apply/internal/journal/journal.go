@@ -160,7 +160,7 @@ func (j *Journal) Rebase(planned ...plan.Write) []plan.Write {
 // Amend commits writes and a new spec of the current revision.
 func (j *Journal) Amend(ctx context.Context, current *record.Release, spec api.ReleaseSpec, writes []plan.Write) (*Commit, error) {
 	if j.plan.Record != nil {
-		record.CopyIdentity(&spec, j.Next)
+		spec.RenamedFrom = j.Next.RenamedFrom
 	}
 
 	rec, err := plan.NewRecord(current, spec)

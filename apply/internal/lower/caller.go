@@ -98,7 +98,7 @@ func (b *policyBuilder) allowCallerToWorkload(name string, caller render.Caller,
 	}
 
 	b.addPolicy(policy{
-		cause: w.key, namespace: w.key.Namespace, name: nameCallerPolicy(name, caller, "pods."+w.formatName()), pods: w.selectPods(),
+		cause: w.key, namespace: w.key.Namespace, name: nameCallerPolicy(name, caller, "pods."+w.formatName()), pods: w.selector,
 		ingress: []ingressRule{{From: listCallerPeers(caller), Ports: listTargetPorts(ports)}},
 	})
 }

@@ -90,7 +90,7 @@ func TestDNS(t *testing.T) {
 			spec: {containers: [{name: c, ports: [{name: dns, containerPort: 5353, protocol: UDP}]}]}}}}`
 		cache = `{apiVersion: apps/v1, kind: DaemonSet, metadata: {namespace: kube-system, name: cache}, spec: {selector: {matchLabels: {k: cache}},
 			template: {spec: {hostNetwork: %t, containers: [{name: c, args: [-localip, "169.254.20.10,fd00::a"]}]}}}}`
-		applied = `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: d, name: writ-default-r, labels: {writ.dev/release: r}},
+		applied = `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: d, name: writ-default-deployment-web, labels: {writ.dev/release: r}},
 			spec: {egress: [{to: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: kube-system}}, podSelector: {}}], ports: [{port: 8053}]},
 			{to: [{ipBlock: {cidr: 10.9.9.9/32}}], ports: [{port: 53}]}, {to: [{ipBlock: {cidr: 10.8.8.8/32}}], ports: [{port: 22}]}]}}`
 		labeled = `{apiVersion: v1, kind: Service, metadata: {namespace: kube-system, name: names, labels: {k8s-app: kube-dns}}, spec: {selector: {a: names}, ports: [{port: 53, protocol: UDP}]}}`
@@ -156,7 +156,7 @@ func TestPortability(t *testing.T) {
 
 	for _, c := range []compileCase{
 		{name: "own named port", documents: []string{web, useDB, named, db}, want: `"port":6000`, not: `"port":"sql"`},
-		{name: "backend without the port", documents: []string{web, useDB, named, db, other}, want: "writ-ingress-x.d.deployment-db", not: "deployment-other"},
+		{name: "backend without the port", documents: []string{web, useDB, named, db, other}, want: "writ-ingress-x.d", not: "x.d.deployment-other"},
 		{name: "foreign named port", documents: []string{web, useDB}, cluster: []string{kubeDNS, named, db}, want: `"port":6000`},
 		{name: "port of an operator's pods", documents: []string{web, useDB}, cluster: []string{kubeDNS, named, slice}, want: `"port":7000`},
 		{name: "unknown named port", documents: []string{web, useDB}, cluster: []string{kubeDNS, named}, want: "which OpenShift does not support"},

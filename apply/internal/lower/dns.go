@@ -205,22 +205,25 @@ func holdsAddress(p peer, address netip.Addr) bool {
 	return err == nil && prefix.Contains(address)
 }
 
-// readAppliedDefault returns the release's default policy in the cluster, or the zero Object.
-func (c *compiler) readAppliedDefault(namespace string) object.Object {
+// readAppliedDefault returns the default policy that one of the workloads has in the cluster, or the zero Object.
+func (c *compiler) readAppliedDefault(workloads []workload) object.Object {
 	if c.GetLive == nil {
 		return object.Object{}
 	}
 
-	o, err := c.GetLive(api.NetworkPolicy.Key(namespace, shorten(defaultPolicy+c.Release)))
-	if err != nil || !IsDefaultPolicy(o) {
-		return object.Object{} // the plan reads it too, and reports the error
+	for _, w := range workloads {
+		for _, k := range ListDefaultPolicyKeys(c.documents[c.index[w.key]].Object) {
+			if o, err := c.GetLive(k); err == nil && IsDefaultPolicy(o) { // the plan reads it too, and reports an error
+				return o
+			}
+		}
 	}
-	return o
+	return object.Object{}
 }
 
 // readAppliedResolvers returns the rules for DNS that the release has in the cluster.
 func (f *dnsFinder) readAppliedResolvers() []egressRule {
-	o := f.readAppliedDefault(f.workloads.listNamespaces()[0])
+	o := f.readAppliedDefault(f.workloads.list())
 	if o.IsZero() {
 		return nil
 	}

@@ -44,7 +44,7 @@ func (r *edgeResolver) resolveEdges() {
 		d, err := api.Decode[api.Dependency](o)
 		if err != nil {
 			r.reject(o.Key(), "", "%v", err)
-		} else if r.Settings.Dependencies == render.DependenciesEnforce || isBound(d) {
+		} else if r.Settings.IsEnforced() || isBound(d) {
 			r.resolveEdge(o, d)
 		}
 	}
@@ -58,7 +58,7 @@ func (r *edgeResolver) resolveBoundEdges() {
 		case d.Spec.Target.Class != "" && d.Spec.HasVariables():
 			r.report(o.Key(), api.Problem{
 				Code: codeCompile, Path: ".spec.env", Message: "its variables need an instance of " + d.Spec.Target.Class + ", but Dependencies are skipped",
-				Hint: "add 'kubernetes: {dependencies: enforce}' to " + render.ProjectFile + ", or give the environment a provider",
+				Hint: "remove kubernetes.dependencies from " + render.ProjectFile + ", or give the environment a provider",
 			})
 		case d.Spec.Target.Class == "" && isBound(d):
 			r.resolveEdge(o, d)
@@ -156,6 +156,13 @@ func (l *serviceLoader) describeOperators() {
 	maps.Copy(l.described, l.Settings.Services)
 }
 
+// mayHaveOffer reports whether the Service of a Dependency may belong to another release.
+func (l *serviceLoader) mayHaveOffer(d *api.Dependency, service object.Key) bool {
+	described, _ := l.findDescription(service)
+	isOfOperator := d.Spec.Binding != nil && d.Spec.Binding.Operator != nil
+	return service.Name != "" && !l.has(service) && service != apiService && len(described.CIDRs) == 0 && !isOfOperator
+}
+
 // needsCluster reports whether a prediction must do without a Service.
 func (l *serviceLoader) needsCluster(service object.Key) bool {
 	if !l.predicts || l.has(service) {
@@ -224,7 +231,7 @@ func (l *serviceLoader) findDescription(k object.Key) (render.ForeignService, bo
 	if described, ok := l.described[name]; ok {
 		return described, true
 	}
-	if k == apiService && l.Settings.Hosts == render.HostsCilium {
+	if k == apiService && l.namesAPIAsEntity() {
 		return render.ForeignService{Ports: []render.ForeignPort{{Port: "443", Target: "443"}, {Port: "https", Target: "443"}, {Port: "443", Target: "6443"}, {Port: "https", Target: "6443"}}}, true
 	}
 	if usual, ok := usualDNS[name]; ok {
@@ -233,6 +240,12 @@ func (l *serviceLoader) findDescription(k object.Key) (render.ForeignService, bo
 
 	identity, ok := cloudIdentities[name]
 	return identity, ok
+}
+
+// namesAPIAsEntity reports whether the cluster has Cilium, with which no address range matches the API.
+func (l *serviceLoader) namesAPIAsEntity() bool {
+	_, isDescribed := l.described[apiService.Namespace+"/"+apiService.Name]
+	return l.Settings.Hosts == render.HostsCilium || !isDescribed && l.Facts.Serves(CiliumPolicyKind.Group, CiliumPolicyKind.Kind).Value
 }
 
 // cloudIdentities are the agents from which pods get credentials for a cloud. They are

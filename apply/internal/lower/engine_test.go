@@ -29,7 +29,9 @@ func TestPoliciesFitEveryEngine(t *testing.T) {
 				checkPorts(t, p, rule.Ports)
 			}
 			for _, rule := range p.Spec.Egress {
-				checkPorts(t, p, rule.Ports)
+				// An engine without ranges still has the present numbers.
+				numbers := slices.DeleteFunc(slices.Clone(rule.Ports), func(p port) bool { return p.EndPort != nil })
+				checkPorts(t, p, numbers)
 				everywhere += checkAddresses(t, p, rule.To)
 			}
 

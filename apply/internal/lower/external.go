@@ -172,7 +172,7 @@ func buildDNSProxyRule(to peer, ports []port) ciliumRule {
 
 func (w *policyWriter) addCiliumPolicy(p policy, rules []ciliumRule) {
 	typed := &ciliumPolicy{Metadata: w.buildMeta(p)}
-	typed.Spec.EndpointSelector.MatchLabels, typed.Spec.Egress = labels.Merge(p.pods, w.selectRelease()), rules
+	typed.Spec.EndpointSelector, typed.Spec.Egress = p.pods, rules
 	generate(w.compiler, p.cause, CiliumPolicyKind, typed)
 }
 

@@ -54,9 +54,12 @@ func ListConnections(s access.State, outlook *access.Outlook, o object.Object) (
 // dropOtherNumbers removes the backends on which a named port has a number that a policy lacks.
 func dropOtherNumbers(connections []access.Connection, policy object.Object) []access.Connection {
 	_, _, ports := readRule(policy)
+	if followsService(ports) {
+		return connections
+	}
 	return slices.DeleteFunc(connections, func(c access.Connection) bool {
 		mayBeOpen := func(p port) bool {
-			return p.Port == nil || p.Port.Type == intstr.String || p.Port.IntVal == c.TargetPort
+			return p.Port == nil || p.Port.IntVal == c.TargetPort
 		}
 		return c.TargetPort != 0 && !slices.ContainsFunc(ports, mayBeOpen)
 	})
@@ -139,8 +142,13 @@ func rebuildService(to *access.Destination, policy object.Object, known *corev1.
 		return
 	}
 	to.Service = &corev1.Service{Namespace: namespace, Name: to.Key.Name, Spec: corev1.ServiceSpec{Selector: pods}}
+	if known != nil && followsService(targets) {
+		to.Ports = access.SelectPorts(known, declared)
+		return
+	}
+
 	for _, t := range targets {
-		if t.Protocol == nil {
+		if t.Protocol == nil || t.EndPort != nil {
 			continue
 		}
 		if t.Port == nil {
@@ -177,13 +185,10 @@ func leadsTo(outlook *access.Outlook, service *corev1.Service, p corev1.ServiceP
 
 // IsPolicy reports whether o is a generated policy.
 func IsPolicy(o object.Object) bool {
-	return !o.IsZero() && (api.NetworkPolicy.Is(o) || CiliumPolicyKind.Is(o)) && HasReleaseLabel(o.Meta().Labels)
+	return !o.IsZero() && (api.NetworkPolicy.Is(o) || CiliumPolicyKind.Is(o)) && o.Meta().Labels[labelRelease] != ""
 }
 
-// HasReleaseLabel reports whether the labels of a policy mark it as generated.
-func HasReleaseLabel(policyLabels map[string]string) bool { return policyLabels[labelRelease] != "" }
-
-// IsDefaultPolicy reports whether o is the policy that isolates a release's pods in a namespace.
+// IsDefaultPolicy reports whether o is the policy that isolates the pods of a workload.
 func IsDefaultPolicy(o object.Object) bool {
 	return IsPolicy(o) && strings.HasPrefix(o.Name(), defaultPolicy)
 }
@@ -206,12 +211,6 @@ func listGrants(s access.State, d *api.Dependency) (grants []grant) {
 		grants = append(grants, grant{d.Namespace, d.Spec.Consumer.Kind + "/" + d.Spec.Consumer.Name, target})
 	}
 	return grants
-}
-
-// Isolates reports whether a default policy applies to the pods of o.
-func Isolates(policy, o object.Object) bool {
-	t, _ := api.PodTemplate(o)
-	return t != nil && o.Namespace() == policy.Namespace() && t.Labels[labelRelease] == policy.Meta().Labels[labelRelease]
 }
 
 // LabelUnenforced marks a workload that has no policies, and lists its Dependencies on other
@@ -265,14 +264,4 @@ func ListUnenforced(s access.State, outlook *access.Outlook, workload object.Obj
 		all = append(all, outlook.Connect(base, declared, to)...)
 	}
 	return all
-}
-
-// ListUnenforcedNamespaces returns the namespaces of the Services that a workload with LabelUnenforced declares.
-func ListUnenforcedNamespaces(workload object.Object) (namespaces []string) {
-	for _, g := range readUnenforced(workload) {
-		var to access.Destination
-		parseTarget(g.Target, &to)
-		namespaces = append(namespaces, to.Key.Namespace)
-	}
-	return namespaces
 }

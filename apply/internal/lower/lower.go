@@ -24,10 +24,6 @@ import (
 )
 
 const (
-	// These labels identify pods in the policies.
-	labelRelease  = "writ.dev/release"
-	labelWorkload = access.LabelWorkload
-	labelKind     = "writ.dev/workload-kind"
 
 	// AnnotationConsumer is the "namespace/Kind/name" of the workload that needs a
 	// generated object.
@@ -54,6 +50,12 @@ type Options struct {
 	GetService func(object.Key) (object.Object, error)
 	// GetLive is like GetService for the objects of instances, which the release may hold.
 	GetLive func(object.Key) (object.Object, error)
+	// GetPrevious is like GetLive for a workload, and falls back on its last document.
+	GetPrevious func(object.Key) (object.Object, error)
+	// OmitsHolds is for Jobs that retry their connections by themselves.
+	OmitsHolds bool
+	// IsCompiled says that the documents are a result of Compile, such as a revision.
+	IsCompiled bool
 	// Facts is nil without a cluster. The caller must check its Err.
 	Facts *facts.Set
 }
@@ -114,20 +116,24 @@ func (c *compiler) listSteps(dependencies *edgeResolver, written int) []func() {
 	writer := &policyWriter{c, map[string][]string{}}
 	monitors := &monitorBuilder{writer, workloads}
 
-	steps := []func(){
-		func() { expandBlueprints(c) }, workloads.labelPods, workloads.narrowServices,
-		services.describeOperators, dependencies.resolveEdges, bindings.bindConsumers,
-	}
-	switch c.Settings.Dependencies {
-	case render.DependenciesEnforce:
+	provide := []func(){func() { expandBlueprints(c) }, workloads.keepIdentities, services.describeOperators}
+	identifyConsumers := func() { workloads.identifyConsumers(services) }
+
+	var steps []func()
+	switch {
+	case c.IsCompiled || IsCompiled(c.documents):
+		return []func(){workloads.keepIdentities}
+	case c.Settings.IsEnforced():
 		ports := &portFinder{c, workloads, map[namedPort][]int32{}}
 		policies := &policyBuilder{writer, workloads, ports, services, dependencies}
-		steps = append(steps, policies.buildPolicies)
-	case render.DependenciesProvision:
+		steps = append(provide,
+			workloads.identifyAmbiguous, workloads.narrowServices, dependencies.resolveEdges, identifyConsumers,
+			bindings.bindConsumers, policies.buildPolicies, func() { holdJobs(workloads, dependencies.edges) })
+	case c.Settings.Dependencies == render.DependenciesProvision:
 		c.warn("declared dependencies are not enforced, because kubernetes.dependencies is provision")
-		steps = append(steps, func() { markUnenforced(c) })
+		steps = append(provide, dependencies.resolveEdges, identifyConsumers, bindings.bindConsumers, func() { markUnenforced(c) })
 	default:
-		steps = []func(){c.warnOfSkipped, services.describeOperators, dependencies.resolveBoundEdges, bindings.bindConsumers}
+		steps = []func(){c.warnOfSkipped, workloads.keepIdentities, services.describeOperators, dependencies.resolveBoundEdges, bindings.bindConsumers}
 	}
 
 	return append(steps, func() { compileBatchTier(c) }, func() { monitors.compileMonitors(written) }, func() { compileWorkflows(c) }, c.warnOfLogins)
@@ -263,12 +269,6 @@ func (c *compiler) warnOfLogins() {
 }
 
 func (c *compiler) warnOfSkipped() {
-	skipped := 0
-	for _, doc := range c.documents {
-		if IsDeclaration(doc.Object) && !api.MonitorKind.Is(doc.Object) && !api.WorkflowKind.Is(doc.Object) {
-			skipped++
-		}
-	}
 	c.indexState()
 	for _, d := range access.ListDependencies(c.state, "") {
 		if d.Spec.Target.Class != "" {
@@ -277,9 +277,6 @@ func (c *compiler) warnOfSkipped() {
 	}
 	for o := range c.state.List(api.Group, api.ServiceInstanceKind.Kind, "") {
 		c.warn("%s is not provisioned unless kubernetes.dependencies is enforce or provision", o.Key())
-	}
-	if skipped > 0 && c.Settings.Dependencies == "" {
-		c.warn("documents of %s are skipped (%d), so declared dependencies are not enforced; add 'kubernetes: {dependencies: enforce}' to %s", api.Group, skipped, render.ProjectFile)
 	}
 }
 

@@ -115,7 +115,7 @@ func TestCompile(t *testing.T) {
 		{name: "not approved", documents: []string{webService, fmt.Sprintf(offer, "")}, want: "admits no other namespace", not: `metadata.name":"a"`},
 		{name: "approved", documents: []string{webService, fmt.Sprintf(offer, "a/Job/j, b/Job/j")}, want: `metadata.name":"a"`, not: `metadata.name":"b"`},
 		{name: "copied identity", documents: []string{`{apiVersion: v1, kind: Pod, metadata: {namespace: d, name: p, labels: {writ.dev/workload: web}}}`}, want: "are reserved"},
-		{name: "taken name", documents: []string{`{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: d, name: writ-default-r}}`}, want: "is generated"},
+		{name: "taken name", documents: []string{`{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: d, name: writ-default-deployment-web}}`}, want: "is generated"},
 		{name: "missing class", documents: []string{declare("class: db")}, want: "ServiceClass db does not exist"},
 		{name: "binding", documents: []string{class, blueprint, declare("class: db")}, want: `"mountPath":"/bindings/x"`, not: "writ.dev/v1alpha1"},
 		{name: "no instance to choose", documents: []string{class, declare("class: db, instance: any")}, want: "exactly one Offer"},

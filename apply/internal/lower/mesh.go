@@ -60,8 +60,9 @@ func ListAdmittedMeshes(defaultPolicy object.Object) []string {
 	return api.SplitList(defaultPolicy.Meta().Annotations[annotationMeshes])
 }
 
-// findMeshes returns the meshes that the release's pods join in a namespace.
-func (w *policyWriter) findMeshes(namespace string, workloads []workload) (names []string) {
+// findMeshes returns the meshes that the workloads of one namespace join.
+func (w *policyWriter) findMeshes(workloads []workload) (names []string) {
+	namespace := workloads[0].key.Namespace
 	document, _ := w.state.Get(api.Namespace.Key("", namespace))
 	settings := w.Facts.ReadNamespace(namespace, document)
 
@@ -75,7 +76,7 @@ func (w *policyWriter) findMeshes(namespace string, workloads []workload) (names
 
 	// Someone with more rights may have applied the release before.
 	if !isKnown {
-		if applied := w.readAppliedDefault(namespace); !applied.IsZero() {
+		if applied := w.readAppliedDefault(workloads); !applied.IsZero() {
 			names = append(names, ListAdmittedMeshes(applied)...)
 		}
 	}

@@ -21,7 +21,7 @@ func TestMeshDetection(t *testing.T) {
 		linkerd = `"writ.dev/meshes":"linkerd"`
 		none    = "writ.dev/meshes"
 		ingress = `{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {namespace: d, name: web}, spec: {defaultBackend: {service: {name: web, port: {number: 80}}}}}`
-		applied = `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: d, name: writ-default-r, labels: {writ.dev/release: r}, annotations: {writ.dev/meshes: linkerd}}}`
+		applied = `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: d, name: writ-default-deployment-web, labels: {writ.dev/release: r}, annotations: {writ.dev/meshes: linkerd}}}`
 	)
 	namespace := func(meta string) string {
 		return `{apiVersion: v1, kind: Namespace, metadata: {name: d, ` + meta + `}}`

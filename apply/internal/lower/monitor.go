@@ -148,17 +148,14 @@ func (b *monitorBuilder) addPodMonitor(k object.Key, m *api.Monitor) {
 		return
 	}
 	w := m.Spec.Workload
-	pods := labels.Merge(b.selectRelease(), selectWorkload(w.Kind, w.Name))
-	if b.workloads.byNamespace == nil { // the pods have no identity, and adding it would replace them
-		pods = template.Labels
-	}
+	pods := b.workloads.byKey[m.WorkloadKey()].selector
 	endpoint := buildScrapeEndpoint(&template.Spec, m.Spec.Metrics)
 	endpoint.Relabelings = append(endpoint.Relabelings,
 		relabeling{Action: "replace", TargetLabel: alerting.LabelJob, Replacement: w.Name},
 		relabeling{Action: "replace", TargetLabel: alerting.LabelWorkload, Replacement: w.Name},
 		relabeling{Action: "replace", TargetLabel: alerting.LabelWorkloadKind, Replacement: w.Kind})
-	generate(b.compiler, k, podMonitorKind, &operatorObject[podMonitorSpec]{b.buildMonitorMeta(m), podMonitorSpec{metav1.LabelSelector{MatchLabels: pods}, alerting.MaxScrapeSamples, []scrapeEndpoint{endpoint}}})
-	if b.Settings.Dependencies == render.DependenciesEnforce {
+	generate(b.compiler, k, podMonitorKind, &operatorObject[podMonitorSpec]{b.buildMonitorMeta(m), podMonitorSpec{pods, alerting.MaxScrapeSamples, []scrapeEndpoint{endpoint}}})
+	if b.Settings.IsEnforced() {
 		namespace := b.Settings.Prometheus.GetScraperNamespace()
 		scraped := corev1.ServicePort{TargetPort: m.Spec.Metrics.Port}
 		if number, ok := access.FindTargetPort(scraped, &template.Spec); ok {

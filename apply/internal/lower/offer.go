@@ -2,9 +2,12 @@ package lower
 
 import (
 	"encoding/json"
+	"maps"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
@@ -20,10 +23,12 @@ const Neighbours = "pods(" + labelRelease + ")"
 // egress policies decide whether they have declared the Service.
 func (b *policyBuilder) allowOffer(k object.Key, service *corev1.Service) {
 	offer := access.FindOffer(b.state, k.Namespace, k.Name)
-	b.publishOffer(k, offer)
 	if offer == nil {
+		b.annotate(k, map[string]string{annotationOffer: noOffer})
 		return
 	}
+
+	unlabeled := map[string]metav1.LabelSelector{}
 	neighbours := selectPods(k.Namespace, nil)
 	neighbours.PodSelector.MatchExpressions = []metav1.LabelSelectorRequirement{{Key: labelRelease, Operator: metav1.LabelSelectorOpExists}}
 	peers := []peer{neighbours}
@@ -41,20 +46,73 @@ func (b *policyBuilder) allowOffer(k object.Key, service *corev1.Service) {
 		g.Target = k.Namespace + "/" + k.Name
 		peers = append(peers, from)
 		p.grants = append(p.grants, g)
+		b.addUnlabeled(unlabeled, k, g)
 	}
+	for _, consumer := range slices.Sorted(maps.Keys(unlabeled)) {
+		peers = append(peers, selectPeer(ParseConsumer(consumer).Namespace, unlabeled[consumer]))
+	}
+
 	b.admit(p, peers, service, service.Spec.Ports)
+	b.publishOffer(service, offer, unlabeled)
 }
 
-func (b *policyBuilder) publishOffer(service object.Key, offer *api.Offer) {
-	b.edit(service, func(tree map[string]any) {
-		annotations := descend(tree, "metadata.annotations")
-		if annotations[annotationOffer] = noOffer; offer == nil {
-			return
+// annotationAdmitted on an offered Service has the selectors of the consumers that run without Writ's labels.
+const annotationAdmitted = "writ.dev/admitted"
+
+func readAdmitted(service object.Object) (selectors map[string]metav1.LabelSelector) {
+	if !service.IsZero() {
+		_ = json.Unmarshal([]byte(service.Meta().Annotations[annotationAdmitted]), &selectors) // a damaged one admits nobody
+	}
+	return selectors
+}
+
+// addUnlabeled adds the running workloads that a grant names and that lack Writ's labels. If they
+// cannot be read, someone with more rights may have added them before.
+func (b *policyBuilder) addUnlabeled(selectors map[string]metav1.LabelSelector, service object.Key, g grant) {
+	if b.GetLive == nil || g.Consumer == "*" {
+		return
+	}
+
+	for _, kind := range []api.Kind{api.Deployment, api.StatefulSet, api.DaemonSet} {
+		k := kind.Key(g.Namespace, strings.TrimPrefix(g.Consumer, kind.Kind+"/"))
+		if strings.Contains(k.Name, "/") || b.has(k) {
+			continue
 		}
-		text, _ := json.Marshal(offer.Spec) // it was decoded from JSON
-		annotations[annotationOffer] = string(text)
-		if approved := offer.Annotations[annotationApproved]; approved != "" {
-			annotations[annotationApproved] = approved
+
+		consumer, err := b.GetLive(k)
+		if apierrors.IsForbidden(err) {
+			applied, _ := b.GetLive(service) // the plan reads it too, and reports an error
+			if selector, isListed := readAdmitted(applied)[formatConsumer(k)]; isListed {
+				selectors[formatConsumer(k)] = selector
+			}
+		} else if err != nil {
+			b.reject(service, "", "read %s: %v", k, err)
+		} else if !consumer.IsZero() && FindRelease(consumer) == "" {
+			selectors[formatConsumer(k)] = SelectOwnPods(consumer)
+		}
+	}
+}
+
+// publishOffer annotates a Service with what the plans of its consumers need.
+func (b *policyBuilder) publishOffer(service *corev1.Service, offer *api.Offer, unlabeled map[string]metav1.LabelSelector) {
+	spec, _ := json.Marshal(offer.Spec) // it was decoded from JSON
+	annotations := map[string]string{
+		annotationOffer: string(spec), annotationApproved: offer.Annotations[annotationApproved], annotationPorts: b.ports.formatPodPorts(service),
+	}
+	if len(unlabeled) > 0 {
+		selectors, _ := json.Marshal(unlabeled) // strings always encode
+		annotations[annotationAdmitted] = string(selectors)
+	}
+	b.annotate(api.Service.Key(service.Namespace, service.Name), annotations)
+}
+
+// annotate leaves out the empty values.
+func (c *compiler) annotate(k object.Key, annotations map[string]string) {
+	c.edit(k, func(tree map[string]any) {
+		for name, value := range annotations {
+			if value != "" {
+				descend(tree, "metadata.annotations")[name] = value
+			}
 		}
 	})
 }

@@ -2,8 +2,11 @@ package lower
 
 import (
 	"cmp"
+	"fmt"
+	"math"
 	"reflect"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
@@ -121,10 +124,10 @@ func (f *portFinder) readBackends(service *corev1.Service) (backends []workload)
 	selector := labels.SelectorFromValidatedSet(service.Spec.Selector)
 	for _, kind := range []api.Kind{api.Deployment, api.StatefulSet, api.DaemonSet, api.ReplicaSet} {
 		for _, o := range f.Facts.List(kind, service.Namespace).Value {
-			template, _ := api.PodTemplate(o)
-			isForeign := template != nil && access.IsWorkload(o) && !f.has(o.Key())
-			if isForeign && !selector.Empty() && selector.Matches(labels.Set(template.Labels)) {
-				backends = append(backends, workload{o.Key(), template.Labels, &template.Spec, template.Annotations})
+			w, hasPods := readWorkload(o)
+			isForeign := hasPods && access.IsWorkload(o) && !f.has(o.Key())
+			if isForeign && !selector.Empty() && selector.Matches(w.labels) {
+				backends = append(backends, w)
 			}
 		}
 	}
@@ -148,4 +151,78 @@ func (f *portFinder) readEndpointNumbers(service *corev1.Service, p corev1.Servi
 
 	slices.Sort(numbers)
 	return numbers
+}
+
+// annotationPorts on an offered Service lists all ports that its pods are known to have.
+const annotationPorts = "writ.dev/pod-ports"
+
+// formatPodPorts returns the value of annotationPorts.
+func (f *portFinder) formatPodPorts(service *corev1.Service) string {
+	var numbers []string
+	backends := f.workloads.findBackends(service)
+	for _, w := range backends {
+		for _, container := range slices.Concat(w.spec.InitContainers, w.spec.Containers) {
+			for _, p := range container.Ports {
+				numbers = append(numbers, fmt.Sprint(p.ContainerPort))
+			}
+		}
+	}
+
+	isBackend := func(w workload) bool {
+		return slices.ContainsFunc(backends, func(b workload) bool { return b.key == w.key })
+	}
+	for o := range f.state.List("", api.Service.Kind, service.Namespace) {
+		other := access.Find[corev1.Service](f.state, o.Key())
+		if other == nil || !slices.ContainsFunc(f.workloads.findBackends(other), isBackend) {
+			continue
+		}
+		for _, p := range listTargetPorts(other.Spec.Ports) {
+			if p.Port != nil && p.Port.Type == intstr.Int {
+				numbers = append(numbers, p.Port.String())
+			}
+		}
+	}
+
+	slices.Sort(numbers)
+	return strings.Join(slices.Compact(numbers), ",")
+}
+
+// listFuturePorts returns the ports that a Service outside the release may lead to later, in place
+// of its present targets. If its own policies limit who reaches which port, these are all numbers
+// that its pods do not use. Otherwise they are the names of its targets.
+func (f *portFinder) listFuturePorts(service *corev1.Service, wanted []corev1.ServicePort, present []port) (future []port) {
+	if f.has(api.Service.Key(service.Namespace, service.Name)) {
+		return nil
+	}
+
+	used, isEnforced := service.Annotations[annotationPorts]
+	if !isEnforced {
+		return slices.DeleteFunc(listTargetPorts(wanted), func(p port) bool {
+			isPresent := slices.ContainsFunc(present, func(other port) bool { return reflect.DeepEqual(p, other) })
+			return isPresent || p.Port == nil || p.Port.Type == intstr.Int || f.Facts.IsOffline() || f.Facts.IsOpenShift()
+		})
+	}
+
+	bounds := []int32{0, math.MaxUint16 + 1}
+	for _, text := range api.SplitList(used) {
+		bounds = append(bounds, min(max(intstr.Parse(text).IntVal, 0), math.MaxUint16))
+	}
+	slices.Sort(bounds)
+
+	for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
+		if !slices.ContainsFunc(present, func(p port) bool { return *p.Protocol == protocol }) {
+			continue
+		}
+		for i, next := range bounds[1:] {
+			if first := bounds[i] + 1; first < next {
+				future = append(future, port{Protocol: &protocol, Port: new(intstr.FromInt32(first)), EndPort: new(next - 1)})
+			}
+		}
+	}
+	return future
+}
+
+// followsService reports whether the ports of a rule include a result of listFuturePorts.
+func followsService(ports []port) bool {
+	return slices.ContainsFunc(ports, func(p port) bool { return p.EndPort != nil || p.Port != nil && p.Port.Type == intstr.String })
 }

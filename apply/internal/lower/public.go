@@ -115,7 +115,7 @@ func (b *policyBuilder) allowHostPorts() {
 		} else if len(ports) > 0 {
 			b.addPolicy(policy{
 				cause: w.key, namespace: w.key.Namespace, name: hostPortPolicy + w.formatName(),
-				pods: w.selectPods(), ingress: []ingressRule{{Ports: listTargetPorts(ports)}},
+				pods: w.selector, ingress: []ingressRule{{Ports: listTargetPorts(ports)}},
 			})
 		}
 	}

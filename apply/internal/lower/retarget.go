@@ -2,7 +2,6 @@ package lower
 
 import (
 	"encoding/json"
-	"maps"
 	"strings"
 
 	networkingv1 "k8s.io/api/networking/v1"
@@ -51,7 +50,7 @@ func IsAboutService(o object.Object, service object.Key, selector labels.Set) bo
 	if strings.HasPrefix(o.Name(), selfPolicy) {
 		return strings.HasPrefix(o.Name(), selfPolicy+service.Name+".")
 	}
-	return labels.Equals(dropIdentity(selector), dropIdentity(p.Spec.PodSelector.MatchLabels))
+	return includes(p.Spec.PodSelector.MatchLabels, selector)
 }
 
 // IsIngressFor reports whether o is the provider's half of a Dependency's egress policy.
@@ -65,12 +64,10 @@ func IsIngressFor(o, egress object.Object) bool {
 	}
 
 	namespace, pods, _ := readRule(egress)
-	return namespace == o.Namespace() && labels.Equals(dropIdentity(pods), dropIdentity(ingress.Spec.PodSelector.MatchLabels))
+	return namespace == o.Namespace() && includes(ingress.Spec.PodSelector.MatchLabels, pods)
 }
 
-// dropIdentity returns a selector without the labels that Writ adds.
-func dropIdentity(selector labels.Set) labels.Set {
-	own := maps.Clone(selector)
-	maps.DeleteFunc(own, func(name, _ string) bool { return name == labelRelease || name == labelWorkload || name == labelKind })
-	return own
+// includes reports whether the selector of a provider's policy has all labels of its Service's selector.
+func includes(policy, service labels.Set) bool {
+	return labels.SelectorFromValidatedSet(service).Matches(policy)
 }

@@ -3,7 +3,6 @@ package lower
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -30,23 +29,14 @@ func IsOpenPolicy(o object.Object) bool {
 	return IsRolloutPolicy(o) && !bytes.Contains(o.MemberJSON("spec"), []byte(`"ports":`))
 }
 
-// FindRelease returns the label by which policies select the pods of a workload, or "".
-func FindRelease(workload object.Object) string {
-	if workload.IsZero() {
-		return ""
+// BuildOpenPolicy returns the rollout policy that lifts the isolation of a default policy in the given directions.
+func BuildOpenPolicy(isolation object.Object, incoming, outgoing bool) (object.Object, error) {
+	p, err := api.Decode[networkingv1.NetworkPolicy](isolation)
+	if err != nil {
+		return object.Object{}, err
 	}
-	template, _ := api.PodTemplate(workload)
-	if template == nil {
-		return ""
-	}
-	return template.Labels[labelRelease]
-}
 
-// BuildOpenPolicy returns the rollout policy that lifts the isolation of a labeled
-// workload's pods in the given directions.
-func BuildOpenPolicy(workload object.Object, incoming, outgoing bool) (object.Object, error) {
-	release := labels.Set{labelRelease: FindRelease(workload)}
-	spec := networkingv1.NetworkPolicySpec{PodSelector: metav1.LabelSelector{MatchLabels: labels.Merge(release, selectWorkload(workload.Kind(), workload.Name()))}}
+	spec := networkingv1.NetworkPolicySpec{PodSelector: p.Spec.PodSelector}
 	if incoming {
 		spec.PolicyTypes = append(spec.PolicyTypes, networkingv1.PolicyTypeIngress)
 		spec.Ingress = []ingressRule{{}}
@@ -55,7 +45,7 @@ func BuildOpenPolicy(workload object.Object, incoming, outgoing bool) (object.Ob
 		spec.PolicyTypes = append(spec.PolicyTypes, networkingv1.PolicyTypeEgress)
 		spec.Egress = []egressRule{{}}
 	}
-	return buildRolloutPolicy(workload.Namespace(), strings.ToLower(workload.Kind())+"-"+workload.Name(), release, spec)
+	return buildRolloutPolicy(p, strings.TrimPrefix(p.Name, defaultPolicy), spec)
 }
 
 // Backends are the pods that a Service leads to at some time of an apply.
@@ -63,7 +53,7 @@ type Backends struct {
 	Namespace string
 	// Selectors are the forms of the Service's selector.
 	Selectors []labels.Set
-	// Pods has a selector for each version, which also names its workload.
+	// Pods has a selector for each version.
 	Pods  []labels.Set
 	Ports []PortGroup
 	// IsSettled says that the apply changes none of this.
@@ -79,11 +69,9 @@ type PortGroup struct {
 // AddSelector adds a form of the Service's selector.
 func (b *Backends) AddSelector(selector labels.Set) { b.Selectors = appendSet(b.Selectors, selector) }
 
-// AddPods adds the pods with some labels, which a selector of the Service matches.
-func (b *Backends) AddPods(selector, podLabels labels.Set) {
-	identity := maps.Clone(podLabels)
-	maps.DeleteFunc(identity, func(name, _ string) bool { return name != labelWorkload && name != labelKind })
-	b.Pods = appendSet(b.Pods, labels.Merge(selector, identity))
+// AddPods adds the pods of a workload's selector that a selector of the Service matches.
+func (b *Backends) AddPods(service, workload labels.Set) {
+	b.Pods = appendSet(b.Pods, labels.Merge(service, workload))
 }
 
 func appendSet(sets []labels.Set, set labels.Set) []labels.Set {
@@ -156,15 +144,16 @@ func BuildRolloutPolicies(generated object.Object, b Backends) (policies []objec
 	}
 
 	// Only a policy without egress is about the backends themselves.
-	subjects := b.Pods
-	if len(p.Spec.Egress) > 0 {
-		subjects = []labels.Set{p.Spec.PodSelector.MatchLabels}
+	subjects := []metav1.LabelSelector{p.Spec.PodSelector}
+	if len(p.Spec.Egress) == 0 {
+		subjects = nil
+		for _, pods := range b.Pods {
+			subjects = append(subjects, selectLabels(pods))
+		}
 	}
 
-	release := labels.Set{labelRelease: p.Labels[labelRelease]}
-	for _, pods := range subjects {
-		spec.PodSelector.MatchLabels = labels.Merge(pods, release)
-		policy, err := buildRolloutPolicy(p.Namespace, strings.TrimPrefix(p.Name, "writ-"), release, spec)
+	for _, spec.PodSelector = range subjects {
+		policy, err := buildRolloutPolicy(p, strings.TrimPrefix(p.Name, "writ-"), spec)
 		if err != nil {
 			return nil, err
 		}
@@ -174,12 +163,13 @@ func BuildRolloutPolicies(generated object.Object, b Backends) (policies []objec
 }
 
 // buildRolloutPolicy names a policy after its content, so that one of an earlier attempt is never changed.
-func buildRolloutPolicy(namespace, name string, release labels.Set, spec networkingv1.NetworkPolicySpec) (object.Object, error) {
+func buildRolloutPolicy(generated *networkingv1.NetworkPolicy, name string, spec networkingv1.NetworkPolicySpec) (object.Object, error) {
 	content, err := object.Marshal(spec)
 	if err != nil {
 		return object.Object{}, fmt.Errorf("encode the rollout policy of %s: %w", name, err)
 	}
 
-	meta := metav1.ObjectMeta{Namespace: namespace, Name: shorten(rolloutPolicy + name + "-" + hashText(string(content))[:8]), Labels: release}
+	release := labels.Set{labelRelease: generated.Labels[labelRelease], LabelReaches: ""}
+	meta := metav1.ObjectMeta{Namespace: generated.Namespace, Name: shorten(rolloutPolicy + name + "-" + hashText(string(content))[:8]), Labels: release}
 	return api.Encode(api.NetworkPolicy, &networkingv1.NetworkPolicy{ObjectMeta: meta, Spec: spec})
 }

@@ -3,6 +3,8 @@ package lower
 import (
 	"strings"
 	"testing"
+
+	"github.com/writ-dev/writ/render"
 )
 
 func TestBatchTier(t *testing.T) {
@@ -25,7 +27,7 @@ func TestBatchTier(t *testing.T) {
 		{"own class", []string{strings.Replace(job, "Never", "Never, priorityClassName: low", 1)}, false, `"priorityClassName":"low"`, ""},
 		{"OnFailure", []string{strings.Replace(cronJob, "Never", "OnFailure", 1)}, true, `"jobTemplate":{"spec":{"template"`, "counts evictions"},
 	} {
-		var o Options
+		o := Options{Settings: render.Kubernetes{Dependencies: render.DependenciesSkip}}
 		if c.inCluster {
 			connect(&o, nil)
 		}

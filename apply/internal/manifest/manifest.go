@@ -3,7 +3,6 @@
 package manifest
 
 import (
-	"bytes"
 	"cmp"
 	"iter"
 	"slices"
@@ -128,22 +127,6 @@ func ReadClosure(o object.Object) []api.ProvisionedObject {
 // IsFromHelm reports whether Helm installed a live object, which may be zero.
 func IsFromHelm(live object.Object) bool {
 	return !live.IsZero() && live.Meta().Annotations["meta.helm.sh/release-name"] != ""
-}
-
-// RestartsForValues reports whether a workload's pod template follows the values of the
-// ConfigMaps and Secrets that it reads. A restored revision may predate that default.
-func RestartsForValues(workload object.Object) bool {
-	return ReadTemplateAnnotation(workload, api.AnnotationValuesDigest) != ""
-}
-
-// ReadTemplateAnnotation returns an annotation of a long-running workload's pods, or "".
-func ReadTemplateAnnotation(workload object.Object, name string) string {
-	if workload.IsZero() || workload.Group() != api.Deployment.Group || !bytes.Contains(workload.JSON(), []byte(name)) {
-		return "" // saves decoding it
-	}
-
-	value, _, _ := unstructured.NestedString(workload.Tree(), "spec", "template", "metadata", "annotations", name)
-	return value
 }
 
 // builtInFinalizers are removed by Kubernetes itself.

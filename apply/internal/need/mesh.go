@@ -18,7 +18,7 @@ const (
 // checkMeshes requires that the policies which isolate pods admit the mesh of those pods.
 func checkMeshes(in Input) (findings []Finding) {
 	for _, policy := range in.Objects {
-		if !lower.IsDefaultPolicy(policy.Object) {
+		if !isFirstDefaultPolicy(in, policy.Object) {
 			continue
 		}
 
@@ -68,7 +68,7 @@ func checkAdmittedMeshes(in Input, policy object.Object) (findings []Finding) {
 
 // checkControlPlanes reports what the policies assume about a mesh, and what they cannot do in it.
 func checkControlPlanes(in Input, o Object) (findings []Finding) {
-	if !lower.IsDefaultPolicy(o.Object) {
+	if !isFirstDefaultPolicy(in, o.Object) {
 		return nil
 	}
 
@@ -91,4 +91,14 @@ func checkControlPlanes(in Input, o Object) (findings []Finding) {
 		}
 	}
 	return findings
+}
+
+// isFirstDefaultPolicy reports whether a policy stands for those of its namespace, which admit the same meshes.
+func isFirstDefaultPolicy(in Input, policy object.Object) bool {
+	if !lower.IsDefaultPolicy(policy) {
+		return false
+	}
+
+	first := slices.IndexFunc(in.Objects, func(o Object) bool { return o.Namespace() == policy.Namespace() && lower.IsDefaultPolicy(o.Object) })
+	return in.Objects[first].Key() == policy.Key()
 }

@@ -44,7 +44,7 @@ func checkMonitor(in Input, m object.Object) (findings []Finding) {
 	}
 
 	hasScrapePolicy := m.Kind() == "PodMonitor" && lower.IsGeneratedForPrometheus(m) &&
-		settings.Prometheus != nil && settings.Dependencies == render.DependenciesEnforce
+		settings.Prometheus != nil && settings.IsEnforced()
 	for _, s := range selections {
 		if !hasScrapePolicy || !s.IsSelected() {
 			break

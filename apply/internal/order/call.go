@@ -32,10 +32,14 @@ func (g *graph) addCalls() {
 		if consumer := g.byKey[FindConsumer(cmp.Or(n.Desired, n.Live))]; consumer != nil {
 			consumer.attached = append(consumer.attached, n)
 		}
-		if c, ok := g.readRule(n, n.Live); ok {
+		if c, ok := g.readRule(n, n.Live); ok && isOnlyPermitted(n.Live) {
+			c.caller.possibleCalls = append(c.caller.possibleCalls, c)
+		} else if ok {
 			c.caller.liveCalls = append(c.caller.liveCalls, c)
 		}
-		if c, ok := g.readRule(n, n.Desired); ok {
+		if c, ok := g.readRule(n, n.Desired); ok && isOnlyPermitted(n.Desired) {
+			c.caller.permittedCalls = append(c.caller.permittedCalls, c)
+		} else if ok {
 			c.caller.nextCalls = append(c.caller.nextCalls, c)
 		}
 
@@ -51,6 +55,15 @@ func (g *graph) addCalls() {
 		}
 	}
 }
+
+func readImplied(rule object.Object) string {
+	if rule.IsZero() {
+		return ""
+	}
+	return rule.Meta().Annotations[api.AnnotationImplied]
+}
+
+func isOnlyPermitted(rule object.Object) bool { return readImplied(rule) == api.ImpliedByChart }
 
 // readRule returns the call that one form of a Dependency or of its egress policy allows.
 func (g *graph) readRule(rule *node, o object.Object) (c call, ok bool) {
@@ -111,7 +124,7 @@ func (g *graph) addUnenforcedCalls() {
 
 	for _, doc := range g.Declarations {
 		c, ok := g.readRule(nil, doc)
-		if !ok {
+		if !ok || isOnlyPermitted(doc) {
 			continue
 		}
 
@@ -171,7 +184,7 @@ func (c call) isRunning() bool {
 
 // isRevoked reports whether a workload that stays no longer declares the target of a live call.
 func (c call) isRevoked() bool {
-	isDeclared := slices.ContainsFunc(c.caller.nextCalls, func(next call) bool { return c.service.Name != "" && next.service == c.service })
+	isDeclared := slices.ContainsFunc(slices.Concat(c.caller.nextCalls, c.caller.permittedCalls), func(next call) bool { return c.service.Name != "" && next.service == c.service })
 	return c.rule != nil && !isDeclared && !c.caller.retires()
 }
 

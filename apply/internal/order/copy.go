@@ -80,6 +80,10 @@ func BuildCopy(live, next, service object.Object) (object.Object, error) {
 		}
 	}
 
+	if implied := readImplied(live); implied != "" && !lower.IsPolicy(live) {
+		meta["annotations"] = map[string]any{api.AnnotationImplied: implied}
+	}
+
 	tree["metadata"] = meta
 	return object.FromTree(tree)
 }

@@ -41,6 +41,9 @@ type node struct {
 	next    *version
 	// liveCalls are the calls of the running versions, and nextCalls the calls of the desired version.
 	liveCalls, nextCalls []call
+	// possibleCalls and permittedCalls are what a chart allows the running and the desired version
+	// beyond those. Old pods keep that, but it implies no order, and its loss is no interruption.
+	possibleCalls, permittedCalls []call
 	// attached are the objects that exist for a workload alone, such as its Dependencies.
 	attached []*node
 	// isRebound says that the server restarts a workload, because its Dependencies' variables change.
@@ -70,7 +73,6 @@ func buildGraph(in Input) *graph {
 		g.byKey[n.Key] = n
 	}
 
-	// An adopted policy counts too, although the default policy of its pods is another release's.
 	wasEnforced := slices.ContainsFunc(g.nodes, func(n *node) bool { return lower.IsPolicy(n.Live) && !lower.IsRolloutPolicy(n.Live) })
 	staysEnforced := slices.ContainsFunc(g.nodes, func(n *node) bool { return lower.IsDefaultPolicy(n.Desired) })
 	g.isEnforced = !in.IsKubernetes || wasEnforced && staysEnforced

@@ -15,8 +15,6 @@ import (
 type Preparation struct {
 	// Objects are written first, and Providers must then become ready.
 	Objects, Providers []object.Key
-	// Configs are the ConfigMaps and Secrets that only gain their new keys by then.
-	Configs []object.Key
 }
 
 // prepareHooks moves what the hooks need before them. All other changes wait, because a hook
@@ -38,14 +36,7 @@ func prepareHooks(g *graph) Preparation {
 		p.addNeeds(h)
 	}
 
-	gainsKeys := func(n *node) bool {
-		return !n.isPrepared && slices.Contains(p.extended, n) && len(n.ListAddedKeys()) > 0
-	}
-	return Preparation{
-		Objects:   listKeys(g.nodes, func(n *node) bool { return n.isPrepared }),
-		Providers: p.providers,
-		Configs:   listKeys(g.nodes, gainsKeys),
-	}
+	return Preparation{Objects: listKeys(g.nodes, func(n *node) bool { return n.isPrepared }), Providers: p.providers}
 }
 
 func isPrerequisite(doc object.Object) bool {
@@ -57,7 +48,7 @@ func isPrerequisite(doc object.Object) bool {
 type preparer struct {
 	*graph
 	isVisited map[*node]bool
-	extended  []*node
+
 	providers []object.Key
 }
 
@@ -82,7 +73,9 @@ func (p *preparer) await(k object.Key) {
 
 func (p *preparer) addNeeds(consumer *node) {
 	for _, r := range reference.List(consumer.Desired, reference.Pod) {
-		p.addReferenced(consumer, p.byKey[r.Target])
+		if n := p.byKey[r.Target]; n != nil && (n.isCreated() || isConfig(n) && n.changesValuesOf(consumer.Desired)) {
+			p.add(n)
+		}
 	}
 	for _, n := range consumer.attached {
 		if FindConsumer(n.Desired) == consumer.Key || n.isUnbound {
@@ -99,28 +92,6 @@ func (p *preparer) addNeeds(consumer *node) {
 		if s := p.services[c.service]; s != nil {
 			p.addService(s, c)
 		}
-	}
-}
-
-// addReferenced adds an object that pods name. A ConfigMap or Secret that running pods read
-// too only gains its new keys.
-func (p *preparer) addReferenced(consumer, n *node) {
-	if n == nil || !n.IsWritten || !n.isCreated() && !isConfig(n) {
-		return
-	}
-
-	i := slices.IndexFunc(p.workloads, func(other *node) bool {
-		isHook := !other.Live.IsZero() && other.Live.Meta().Annotations[api.AnnotationHookRun] != ""
-		return other != consumer && !other.isNew() && !isHook && Reads(other.Live, n.Key)
-	})
-	if n.isCreated() || i < 0 {
-		p.add(n)
-		return
-	}
-
-	p.extended = append(p.extended, n)
-	if !n.Desired.IsZero() && !n.OnlyAddsKeys() {
-		p.warn("%s runs with the old values of %s, which %s reads too; for the new ones, give it a %s of its own", consumer.Key, n.Key, p.workloads[i].Key, n.Key.Kind)
 	}
 }
 
@@ -205,6 +176,11 @@ func (p *preparer) addService(s *service, c call) {
 	if s.live == nil || !s.isDelayed && (!isMet || len(p.listReady(s.live)) == 0) {
 		p.add(s.node)
 		p.add(s.offer)
+	}
+
+	// As with Helm, a chart's hook precedes its workloads. Its address may only be a shared setting.
+	if c.rule != nil && readImplied(c.rule.Desired) != "" && slices.Contains(p.hooks, c.caller) {
+		return
 	}
 
 	for _, provider := range p.listProviders(s.final) {

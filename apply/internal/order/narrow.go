@@ -36,7 +36,8 @@ type keeper struct {
 func keepNeeds(g *graph) (copied []object.Key, keptPorts map[object.Key][]int32) {
 	k := &keeper{graph: g, keptPorts: map[object.Key][]int32{}}
 	for _, n := range g.nodes {
-		for _, c := range n.liveCalls {
+		stays := func(c call) bool { return g.RevokesAtOnce || !c.isEnding() }
+		for _, c := range slices.Concat(n.liveCalls, slices.DeleteFunc(slices.Clone(n.possibleCalls), stays)) {
 			if !c.isRunning() {
 				continue
 			}
@@ -117,7 +118,7 @@ func (k *keeper) staysAllowed(c call) bool {
 
 	next, exists := k.readRule(c.rule, c.rule.Desired)
 	switch {
-	case !exists || next.caller != c.caller || next.service != c.service || c.caller.changesRelease():
+	case !exists || next.caller != c.caller || next.service != c.service || lower.IsPolicy(c.rule.Live) && c.caller.changesSelector():
 		return false
 	case c.service.Name == "":
 		return string(c.rule.Live.MemberJSON("spec")) == string(c.rule.Desired.MemberJSON("spec"))
@@ -354,7 +355,7 @@ func (k *keeper) needsGeneratedPolicy(policy, workload *node) bool {
 		return true
 	case !workload.mayHaveTraffic():
 		return false
-	case !policy.isDeleted() && workload.changesRelease():
+	case !policy.isDeleted() && workload.changesSelector():
 		return true
 	case s == nil:
 		return false

@@ -115,6 +115,7 @@ func Compute(in Input) (result Result, err error) {
 	result.Deferred = listDeferrals(g)
 	orderSwitches(g)
 	result.Successors = orderRollouts(g)
+	orderValues(g)
 	result.Preparation = prepareHooks(g)
 	result.Unreachable = orderTargets(g)
 

@@ -89,7 +89,7 @@ func describeBackends(g *graph, s *service) lower.Backends {
 		for _, v := range selected {
 			if !slices.Contains(versions, v) {
 				versions = append(versions, v)
-				b.AddPods(f.Spec.Selector, v.labels)
+				b.AddPods(f.Spec.Selector, v.selector)
 			}
 		}
 	}
@@ -141,7 +141,7 @@ func (g *graph) findPolicyService(policy object.Object, choose func(*service) *f
 	}
 
 	if consumer := g.byKey[FindConsumer(policy)]; consumer != nil {
-		for _, c := range slices.Concat(consumer.nextCalls, consumer.liveCalls) {
+		for _, c := range slices.Concat(consumer.nextCalls, consumer.liveCalls, consumer.possibleCalls, consumer.permittedCalls) {
 			s := g.services[c.service]
 			if c.rule == nil || s == nil || choose(s) == nil {
 				continue
@@ -167,40 +167,24 @@ func (g *graph) findPolicyService(policy object.Object, choose func(*service) *f
 }
 
 // ListOpenPolicies returns the rollout policies for a release whose enforcement begins or ends.
-// Kubernetes applies policies one by one, the first that selects a pod isolates it, and old pods
-// lack the labels by which the others admit them. So each of workloads stays as open as it is
-// without enforcement, and deleting that one policy is the whole switch.
-func ListOpenPolicies(changes, workloads []Change, before, after *access.AdditivePolicies) (policies []object.Object, _ error) {
+// Kubernetes applies policies one by one, and the first that selects a pod isolates it. So each of
+// workloads stays as open as it is without enforcement, and deleting that one policy is the whole
+// switch. defaults has the release's default policies, before or after the apply.
+func ListOpenPolicies(defaults map[object.Key]object.Object, workloads []Change, before, after *access.AdditivePolicies) ([]object.Object, error) {
+	policies := map[object.Key]object.Object{}
 	for _, workload := range workloads {
 		wasClosedIn, wasClosedOut := before.IsIsolated(workload.Key)
 		isClosedIn, isClosedOut := after.IsIsolated(workload.Key)
-		if wasClosedIn == isClosedIn && wasClosedOut == isClosedOut {
+		isolation := lower.FindDefaultPolicy(defaults, workload.Desired)
+		if wasClosedIn == isClosedIn && wasClosedOut == isClosedOut || isolation.IsZero() {
 			continue
 		}
 
-		labeled := findIsolatedForm(changes, workload)
-		if labeled.IsZero() {
-			continue
-		}
-
-		policy, err := lower.BuildOpenPolicy(labeled, wasClosedIn != isClosedIn, wasClosedOut != isClosedOut)
+		policy, err := lower.BuildOpenPolicy(isolation, wasClosedIn != isClosedIn, wasClosedOut != isClosedOut)
 		if err != nil {
 			return nil, err
 		}
-		policies = append(policies, policy)
+		policies[policy.Key()] = policy
 	}
-	return policies, nil
-}
-
-// findIsolatedForm returns the form of a workload that a default policy applies to, or the zero Object.
-func findIsolatedForm(changes []Change, workload Change) object.Object {
-	for _, c := range changes {
-		switch {
-		case lower.IsDefaultPolicy(c.Desired) && lower.Isolates(c.Desired, workload.Desired):
-			return workload.Desired
-		case c.Desired.IsZero() && lower.IsDefaultPolicy(c.Live) && lower.Isolates(c.Live, workload.Live):
-			return workload.Live
-		}
-	}
-	return object.Object{}
+	return slices.Collect(maps.Values(policies)), nil
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/reference"
 )
 
@@ -17,6 +18,7 @@ func (g gapFinder) findRemovals() {
 		if n.IsWritten {
 			g.findRemovedHosts(n)
 			g.findDeadBackends(n)
+			g.findStoppedJob(n)
 		}
 	}
 
@@ -31,6 +33,18 @@ func (g gapFinder) findRemovals() {
 		if c, isKnown := g.readRule(nil, doc); isKnown {
 			g.findRemovedService(c)
 		}
+	}
+}
+
+// findStoppedJob reports a Job or CronJob whose running pods the apply deletes.
+func (g gapFinder) findStoppedJob(n *node) {
+	isJob := n.is(api.Job) || n.is(api.CronJob)
+	if !isJob || !HasPods(n.Live) || n.Recorded.IsZero() || n.Live.Meta().Annotations[api.AnnotationHookRun] != "" {
+		return
+	}
+
+	if n.isDeleted() {
+		g.interrupt(n, ReasonRemoved, "it is running, and is stopped before it has finished", "apply again when it has finished")
 	}
 }
 

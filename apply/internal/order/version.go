@@ -21,6 +21,8 @@ import (
 type version struct {
 	workload *node
 	labels   labels.Set
+	// selector has the labels by which its workload selects it.
+	selector labels.Set
 	spec     *corev1.PodSpec
 	// isReady says that one of the pods is ready.
 	isReady bool
@@ -70,7 +72,9 @@ func buildVersion(n *node, workload object.Object) *version {
 	if template == nil {
 		return nil
 	}
-	return &version{workload: n, labels: template.Labels, spec: &template.Spec}
+	return &version{
+		workload: n, labels: api.ListPodLabels(workload.Key(), template.Labels), selector: lower.SelectOwnPods(workload).MatchLabels, spec: &template.Spec,
+	}
 }
 
 // listRunning reads the versions of a workload from its pods during a rollout, and otherwise
@@ -108,7 +112,7 @@ func (g *graph) listPodVersions(n *node) (versions []*version) {
 		i := slices.IndexFunc(versions, func(v *version) bool { return maps.Equal(v.labels, labels.Set(pod.Labels)) })
 		if i < 0 {
 			i = len(versions)
-			versions = append(versions, &version{labels: pod.Labels, spec: &pod.Spec})
+			versions = append(versions, &version{labels: pod.Labels, selector: lower.SelectOwnPods(n.Live).MatchLabels, spec: &pod.Spec})
 		}
 		versions[i].isReady = versions[i].isReady || isServing(pod)
 	}
@@ -234,8 +238,8 @@ func findTemplate(workload object.Object) *corev1.PodTemplateSpec {
 	return template
 }
 
-// changesRelease reports whether the pods of a workload get the label of another release.
-func (n *node) changesRelease() bool {
-	former, next := lower.FindRelease(n.Live), lower.FindRelease(n.Desired)
-	return former != "" && next != "" && former != next
+// changesSelector reports whether the policies of a workload stop applying to pods that it has.
+func (n *node) changesSelector() bool {
+	isLeft := func(v *version) bool { return !labels.SelectorFromValidatedSet(n.next.selector).Matches(v.labels) }
+	return n.next != nil && slices.ContainsFunc(n.running, isLeft)
 }

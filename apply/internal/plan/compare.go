@@ -95,14 +95,11 @@ func compareObjects(saved, next ObjectPlan, hasDocuments bool) (path string, isS
 	return "", err == nil && manifest.Equal(describeDocument(doc), describeDocument(next.Object))
 }
 
-// listComparable returns the changes without those to values that the server allocates, and
-// without the versions of a Secret's values, which follow from the values.
+// listComparable returns the changes without those to values that the server allocates.
 func listComparable(o ObjectPlan) []FieldChange {
 	kind, isBuiltIn := api.Lookup(o.Key.Group, o.Key.Kind)
 	return slices.DeleteFunc(slices.Clone(o.Changes), func(c FieldChange) bool {
-		if secret.Is(o.Key) && c.IsGenerated() {
-			return true
-		}
+
 		if o.Action != Replace || !isBuiltIn || !allocated.MatchString(c.Path) {
 			return false
 		}

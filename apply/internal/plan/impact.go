@@ -28,6 +28,9 @@ type Impact struct {
 	Closed []Access `json:"closed,omitempty"`
 	// CutOffs lists the known callers that lose a connection on Kubernetes.
 	CutOffs []cutoff.CutOff `json:"cutOffs,omitempty"`
+	// Isolations lists the running workloads that policies begin to isolate, unless observations
+	// show all their connections.
+	Isolations []Isolation `json:"isolations,omitempty"`
 	// ProviderChanges lists the Dependencies that another server will serve.
 	ProviderChanges []ProviderChange `json:"providerChanges,omitempty"`
 	// LeftData lists the data that the application no longer sees.
@@ -45,6 +48,13 @@ type Impact struct {
 	Rollouts []Rollout `json:"rollouts,omitempty"`
 	// Capacity lists the resources whose total requests change.
 	Capacity []Capacity `json:"capacity,omitempty"`
+}
+
+// Isolation is the start of enforcement for the running pods of a namespace.
+type Isolation struct {
+	Namespace string `json:"namespace"`
+	// Workloads has their kinds and names.
+	Workloads []string `json:"workloads"`
 }
 
 // Risk is a harm that applying a plan does. Unless something has accepted it, the apply needs
@@ -84,7 +94,7 @@ const (
 	RiskLeftData RiskKind = "leftData"
 	// RiskInterruption means that requests may fail during the apply.
 	RiskInterruption RiskKind = "interruption"
-	// RiskCutOff means that a known caller loses a connection.
+	// RiskCutOff means that a known caller loses a connection, or that unknown callers may.
 	RiskCutOff RiskKind = "cutOff"
 	// RiskMassDeletion is the deletion of all or most of a release's objects.
 	RiskMassDeletion RiskKind = "massDeletion"

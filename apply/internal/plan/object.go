@@ -208,15 +208,17 @@ func (o ObjectPlan) MarshalJSON() (_ []byte, err error) {
 	return json.Marshal(plain(o))
 }
 
-// IsGenerated reports whether the field is one of the annotations that Writ adds.
+// IsGenerated reports whether the field is one of the annotations that Writ adds, or only moves
+// a reference to another copy of a ConfigMap or Secret.
 func (c FieldChange) IsGenerated() bool {
-	return slices.ContainsFunc(generatedAnnotations, c.IsAnnotation)
+	return slices.ContainsFunc(generatedAnnotations, c.IsAnnotation) || manifest.DiffersOnlyInCopies(c.Old, c.New)
 }
 
 // IsAnnotation reports whether the field is the annotation of that name.
 func (c FieldChange) IsAnnotation(name string) bool {
 	added, _ := c.New.(map[string]any)
-	return strings.HasSuffix(c.Path, api.FieldPath(".annotations", name)) || len(added) == 1 && added[name] != nil
+	removed, _ := c.Old.(map[string]any)
+	return strings.HasSuffix(c.Path, api.FieldPath(".annotations", name)) || len(added)+len(removed) == 1 && (added[name] != nil || removed[name] != nil)
 }
 
 // IsWrittenInTemplate reports whether the field is in a pod template, and comes from the user.

@@ -40,6 +40,8 @@ type Plan struct {
 	Revision uint64 `json:"revision"`
 	// Created is when the plan was computed, in UTC.
 	Created time.Time `json:"created"`
+	// Probe is set if the apply tests the cluster's network plugin.
+	Probe *Probe `json:"probe,omitempty"`
 	// Kinds are those that the cluster served then, if they were read.
 	Kinds []api.Kind `json:"-"`
 
@@ -88,6 +90,16 @@ type Plan struct {
 	IsDeletion bool `json:"-"`
 	// Waiver accepts whole kinds of risk.
 	Waiver Waiver `json:"-"`
+}
+
+// Probe says where and how an apply tests whether the network plugin enforces NetworkPolicies.
+type Probe struct {
+	Namespace string `json:"namespace"`
+	Image     string `json:"image"`
+	// IsOpenShift leaves the choice of the pods' user to the cluster.
+	IsOpenShift bool `json:"isOpenShift,omitempty"`
+	// LacksNodes says that no pod can run.
+	LacksNodes bool `json:"lacksNodes,omitempty"`
 }
 
 // Record is a planned write of a Release object.

@@ -204,21 +204,17 @@ func mergeConsumers(list []plan.Access, objects map[object.Key]object.Object) []
 	return list
 }
 
-// listIsolated returns the namespaces in which only side has a default policy for
-// workloads that both sides have.
+// listIsolated returns the namespaces of the workloads that both sides have, and that only one isolates.
 func listIsolated(side, other map[object.Key]object.Object) (namespaces []string) {
-	for k, policy := range side {
-		if !lower.IsDefaultPolicy(policy) || !other[k].IsZero() {
+	for k, o := range side {
+		if other[k].IsZero() || !access.IsWorkload(o) {
 			continue
 		}
-		for w, o := range side {
-			if !other[w].IsZero() && lower.Isolates(policy, o) {
-				namespaces = append(namespaces, k.Namespace)
-				break
-			}
+		if !lower.FindDefaultPolicy(side, o).IsZero() && lower.FindDefaultPolicy(other, other[k]).IsZero() {
+			namespaces = append(namespaces, k.Namespace)
 		}
 	}
-	return namespaces
+	return manifest.CompactNamespaces(namespaces)
 }
 
 func describeUndeclared(namespace string, indirect bool) plan.Access {

@@ -1,18 +1,23 @@
 package reach
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/writ-dev/writ/apply/internal/change"
 	"github.com/writ-dev/writ/apply/internal/cutoff"
 	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/manifest"
+	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/plan"
+	"github.com/writ-dev/writ/apply/internal/request"
 	"github.com/writ-dev/writ/apply/internal/state"
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
@@ -20,13 +25,11 @@ import (
 	"github.com/writ-dev/writ/cluster/reference"
 )
 
-// findCutOffs reads who calls the release's pods, and returns those that lose a connection.
-func (p assessor) findCutOffs(ctx context.Context, r *state.Survey) (_ []cutoff.CutOff, warnings []string, _ error) {
-	if namespaces := p.listCalledNamespaces(); len(namespaces) > 0 {
-		var err error
-		if warnings, err = p.readCallers(ctx, r, namespaces); err != nil {
-			return nil, nil, err
-		}
+// findCutOffs reads who calls the release's pods, and adds those that lose a connection or may do so.
+func (p assessor) findCutOffs(ctx context.Context, r *state.Survey, result *Result) error {
+	warnings, err := p.readCallers(ctx, r, p.listCalledNamespaces())
+	if err != nil {
+		return err
 	}
 
 	c := p.buildComparison(r.Objects)
@@ -40,14 +43,62 @@ func (p assessor) findCutOffs(ctx context.Context, r *state.Survey) (_ []cutoff.
 		},
 		SeesWorkloads: r.SeesWorkloads,
 	})
-	return cutOffs, slices.Concat(warnings, doubts, describeAbsentCallers(c, r)), nil
+	result.CutOffs = cutOffs
+	result.Warnings.Add(slices.Concat(warnings, doubts, describeAbsentCallers(c, r))...)
+
+	for _, namespace := range listIsolated(c.after, c.before) {
+		if err := p.assessIsolation(ctx, c, namespace, len(warnings)+len(doubts) == 0, result); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// assessIsolation adds the running workloads of a namespace that become isolated, unless all their
+// connections are known. isCertain says that the plan has evaluated all that it knows of.
+func (p assessor) assessIsolation(ctx context.Context, c *comparison, namespace string, isCertain bool, result *Result) error {
+	pods, err := request.ListVisible(ctx, p.Cluster.Client, api.Pod, namespace)
+	if err != nil {
+		return err
+	}
+
+	var running []string
+	for k, o := range c.before {
+		isolation := lower.FindDefaultPolicy(c.after, c.after[k])
+		if k.Namespace != namespace || isolation.IsZero() || !lower.FindDefaultPolicy(c.before, o).IsZero() {
+			continue
+		}
+
+		isRunning := func(pod object.Object) bool {
+			return reference.Node{Value: pod.Tree()}.Text("status.phase") == string(corev1.PodRunning) && lower.Selects(isolation, pod)
+		}
+		if order.HasReadyPods(o) || (reference.Node{Value: o.Tree()}).Has("status.lastScheduleTime") || slices.ContainsFunc(pods, isRunning) {
+			running = append(running, k.Kind+"/"+k.Name)
+		}
+	}
+	if len(running) == 0 {
+		return nil
+	}
+
+	coverage, err := ReadCoverage(ctx, p.Cluster.Client, namespace, DecodeObservations(slices.Collect(maps.Values(c.before))))
+	if err != nil {
+		return err
+	}
+	if len(coverage[0].Nodes) > 0 {
+		result.Warnings.Add(coverage[0].Describe(time.Now()) + "; a caller that was not seen is cut off unnamed")
+	}
+	if !isCertain || !coverage[0].IsComplete() {
+		slices.Sort(running)
+		result.Isolations = append(result.Isolations, plan.Isolation{Namespace: namespace, Workloads: running})
+	}
+	return nil
 }
 
 // listCalledNamespaces returns those in which the release has a workload that is or will be isolated.
 func (p assessor) listCalledNamespaces() []string {
 	namespaces := p.listIsolatedNamespaces()
 	for _, it := range p.Items {
-		if lower.IsDefaultPolicy(it.Live) || it.LosesLabels() {
+		if lower.IsDefaultPolicy(it.Live) {
 			namespaces = append(namespaces, it.Key.Namespace)
 		}
 	}
@@ -64,7 +115,7 @@ func (p assessor) listIsolatedNamespaces() (namespaces []string) {
 	}
 
 	for _, it := range p.Items {
-		if enforced[it.Key.Namespace] && !it.Live.IsZero() && lower.FindRelease(it.FindOutcome()) != "" {
+		if enforced[it.Key.Namespace] && !it.Live.IsZero() && it.Action != plan.Delete && access.IsWorkload(it.Live) {
 			namespaces = append(namespaces, it.Key.Namespace)
 		}
 	}
@@ -81,6 +132,10 @@ func (p assessor) listIsolatedNamespaces() (namespaces []string) {
 // readCallers reads the objects that name callers of some namespaces, and those callers.
 // If the plan begins to enforce or changes an Offer, the warnings say what is unknown.
 func (p assessor) readCallers(ctx context.Context, r *state.Survey, namespaces []string) (warnings []string, _ error) {
+	if len(namespaces) == 0 {
+		return nil, nil
+	}
+
 	served, err := p.Cluster.Kinds.List(ctx)
 	if err != nil {
 		return nil, err
@@ -92,36 +147,35 @@ func (p assessor) readCallers(ctx context.Context, r *state.Survey, namespaces [
 		warnings = append(warnings, aggregatedRoutes+" did not respond, so it is unknown whether the plan cuts off any of its routes")
 	}
 
-	kinds := append(slices.DeleteFunc(slices.Clone(served), func(k api.Kind) bool { return !cutoff.NamesCallers(k) }), api.NetworkPolicy, api.Service)
-	if err := r.Read(ctx, true, namespaces, kinds...); err != nil {
+	seesOthers, err := r.ReadCallers(ctx, namespaces)
+	if err != nil {
 		return nil, err
 	}
+
+	// An Ingress leads only to the Services of its namespace, which may be aliases.
+	kinds := slices.DeleteFunc(slices.Clone(served), func(k api.Kind) bool { return !cutoff.NamesCallers(k) })
+	for _, k := range kinds {
+		isLocal := k.Key("", "") == api.Ingress.Key("", "")
+		if err := r.Read(ctx, !isLocal, listAliasNamespaces(r.Objects, namespaces), k); err != nil {
+			return nil, err
+		}
+	}
+	kinds = append(kinds, api.NetworkPolicy, api.Service)
+
 	if err := r.Read(ctx, false, namespaces, manifest.SelectKinds(served, api.ObservationKind)...); err != nil {
 		return nil, err
 	}
-	if err := r.ReadUnenforced(ctx); err != nil {
-		return nil, err
-	}
+
 	if err := r.ReadEnds(ctx, listCallerNamespaces(r.Objects, namespaces)); err != nil {
 		return nil, err
 	}
 
+	before, after := p.Overlay(nil)
+	isolated := listIsolated(after, before)
 	for _, namespace := range namespaces {
-		begins := slices.ContainsFunc(p.Items, func(it *change.Item) bool {
-			return it.Key.Namespace == namespace && it.Action == plan.Create && lower.IsDefaultPolicy(it.Result)
-		})
-		if begins || slices.ContainsFunc(p.Items, func(it *change.Item) bool { return it.Key.Namespace == namespace && changesOffer(it) }) {
-			warnings = append(warnings, describeUnreadCallers(r, namespace, kinds)...)
+		if slices.Contains(isolated, namespace) || slices.ContainsFunc(p.Items, func(it *change.Item) bool { return it.Key.Namespace == namespace && changesOffer(it) }) {
+			warnings = append(warnings, describeUnreadCallers(r, namespace, kinds, seesOthers)...)
 		}
-		if !begins {
-			continue
-		}
-
-		coverage, err := ReadCoverage(ctx, p.Cluster.Client, namespace, DecodeObservations(r.Objects))
-		if err != nil {
-			return nil, err
-		}
-		warnings = append(warnings, describeUnobserved(coverage[0]))
 	}
 	return warnings, nil
 }
@@ -135,6 +189,20 @@ func changesOffer(it *change.Item) bool {
 	return it.Action.IsWrite() && lower.FindAudience(it.Live) == lower.Offered
 }
 
+// listAliasNamespaces returns some namespaces, and those with a Service that is an alias of one of theirs.
+func listAliasNamespaces(objects []object.Object, called []string) []string {
+	namespaces := slices.Clone(called)
+	for _, o := range objects {
+		if !api.Service.Is(o) || !bytes.Contains(o.JSON(), []byte(`"externalName"`)) {
+			continue
+		}
+		if target, _ := access.ParseServiceHost(reference.Node{Value: o.Tree()}.Text("spec.externalName")); slices.Contains(called, target.Namespace) {
+			namespaces = append(namespaces, o.Namespace())
+		}
+	}
+	return manifest.CompactNamespaces(namespaces)
+}
+
 // listCallerNamespaces returns the namespaces of the declared and observed peers of some others.
 func listCallerNamespaces(objects []object.Object, called []string) []string {
 	namespaces := ListObservedNamespaces(objects)
@@ -146,7 +214,7 @@ func listCallerNamespaces(objects []object.Object, called []string) []string {
 	return manifest.CompactNamespaces(namespaces)
 }
 
-func describeUnreadCallers(r *state.Survey, namespace string, kinds []api.Kind) (warnings []string) {
+func describeUnreadCallers(r *state.Survey, namespace string, kinds []api.Kind, seesOthers bool) (warnings []string) {
 	var unread []string
 	for _, k := range kinds {
 		if k.Namespaced && !r.CanList(k, namespace) {
@@ -157,17 +225,10 @@ func describeUnreadCallers(r *state.Survey, namespace string, kinds []api.Kind) 
 	if len(unread) > 0 {
 		warnings = append(warnings, fmt.Sprintf("you may not list %s in %s, so the callers that these objects name are unknown", display.ListSome(unread), namespace))
 	}
-	if !r.CanList(api.NetworkPolicy, "") {
+	if !seesOthers {
 		warnings = append(warnings, fmt.Sprintf("you may not list other namespaces, so their routes, monitors and Dependencies that lead to %s are unknown", namespace))
 	}
 	return warnings
-}
-
-func describeUnobserved(c access.Coverage) string {
-	if len(c.Nodes) == 0 {
-		return c.Describe(time.Now()) + ", so callers without a route, monitor or Dependency are cut off unnamed; see 'writ observer install'"
-	}
-	return c.Describe(time.Now()) + "; a caller that was not seen is cut off unnamed"
 }
 
 func buildCallerState(objects map[object.Key]object.Object) cutoff.State {

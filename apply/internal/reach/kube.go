@@ -42,10 +42,8 @@ func (p assessor) compareCompiledAccess(ctx context.Context, liftsIsolation bool
 		return result, err
 	}
 
-	cutOffs, warnings, err := p.findCutOffs(ctx, r)
+	err = p.findCutOffs(ctx, r, &result)
 	c.markUnlabeled(result.Opened, DecodeObservations(r.Objects))
-	result.CutOffs = cutOffs
-	result.Warnings.Add(warnings...)
 	return result, err
 }
 

@@ -2,7 +2,6 @@ package reach
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -92,8 +91,7 @@ func (c *comparison) staysOpen(x access.Connection) bool {
 		return false
 	}
 
-	isolation := lower.FindDefaultPolicyKey(c.before[x.Source])
-	return !c.before[isolation].IsZero() && c.after[isolation].IsZero()
+	return !lower.FindDefaultPolicy(c.before, c.before[consumer]).IsZero() && lower.FindDefaultPolicy(c.after, c.after[consumer]).IsZero()
 }
 
 func markBlocked(list []plan.Access, blocked plan.Access, reason string) {
@@ -189,7 +187,6 @@ func (s State) listConsumers(c access.Connection) (consumers []object.Key) {
 // subtractSources returns the sources other than declared consumers that the release's
 // policies admit in s, and that nothing admits in other.
 func (c *comparison) subtractSources(s, other State, isLater bool) (list []plan.Access) {
-	defaults := slices.DeleteFunc(slices.Collect(maps.Values(other.objects)), func(o object.Object) bool { return !lower.IsDefaultPolicy(o) })
 	for k, o := range s.objects {
 		if c.foreign[k] || !access.IsWorkload(o) {
 			continue
@@ -201,7 +198,7 @@ func (c *comparison) subtractSources(s, other State, isLater bool) (list []plan.
 			continue
 		}
 
-		withNeighbours := exists && isLater && !slices.ContainsFunc(defaults, func(policy object.Object) bool { return lower.Isolates(policy, other.objects[k]) })
+		withNeighbours := exists && isLater && lower.FindDefaultPolicy(other.objects, other.objects[k]).IsZero()
 
 		admissions, _ := s.Policies.ListAdmissions(k)
 		for _, a := range admissions {

@@ -16,9 +16,10 @@ import (
 // Result is what a plan does to connections.
 type Result struct {
 	Opened, Closed []plan.Access
-	// CutOffs are found only on Kubernetes.
-	CutOffs  []cutoff.CutOff
-	Warnings plan.Warnings
+	// CutOffs and Isolations are found only on Kubernetes.
+	CutOffs    []cutoff.CutOff
+	Isolations []plan.Isolation
+	Warnings   plan.Warnings
 }
 
 // assessor reads the surroundings of a plan's changes.

@@ -1,8 +1,6 @@
 package record
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -21,23 +19,6 @@ func (h *Holder) IsRenamedFrom(other *Holder) bool {
 	return slices.ContainsFunc(h.Spec.RenamedFrom, func(former api.FormerRelease) bool { return former.UID == other.Object.Meta().UID })
 }
 
-// GetPodLabel returns the value that identifies the pods of a stored release on Kubernetes.
-func (h *Holder) GetPodLabel() string { return cmp.Or(h.Spec.PodLabel, h.Object.Name()) }
-
-// FindFreePodLabel returns name, with a number appended if r or a neighbor has that pod label.
-func (r *Release) FindFreePodLabel(name string) string {
-	used := map[string]bool{r.Spec.PodLabel: true}
-	for _, h := range r.Neighbors {
-		used[h.GetPodLabel()] = true
-	}
-
-	label := name
-	for n := 2; used[label]; n++ {
-		label = fmt.Sprintf("%s-%d", name, n)
-	}
-	return label
-}
-
 // ListFormerNames returns the earlier names of the release that nobody has applied since.
 func (r *Release) ListFormerNames() (names []string) {
 	for _, former := range r.Spec.RenamedFrom {
@@ -47,11 +28,4 @@ func (r *Release) ListFormerNames() (names []string) {
 		}
 	}
 	return names
-}
-
-// CopyIdentity copies what a release must have from its first write, so that an interrupted
-// apply resumes with the same pod label and finishes its rename.
-func CopyIdentity(to *api.ReleaseSpec, from api.ReleaseSpec) {
-	to.PodLabel = from.PodLabel
-	to.RenamedFrom = from.RenamedFrom
 }

@@ -30,7 +30,7 @@ func (p report) printChanges(out *printer) {
 
 		switch {
 		case p.isCounted(o):
-			if !lower.IsGenerated(o.GetBase(), o.Object) { // the access has the count of policies
+			if !lower.IsGenerated(o.GetBase(), o.Object) && o.Action != plan.Keep { // the access has the count of policies
 				generated++
 			}
 		case isPrintedFirst(o):
@@ -74,7 +74,7 @@ func (p report) printChanges(out *printer) {
 // isCounted reports whether a change of a generated object is only counted. One that could lose
 // anything, or that takes an object over, is listed.
 func (p report) isCounted(o plan.ObjectPlan) bool {
-	isRoutine := o.Action == plan.Create || o.Action == plan.Update || o.Action == plan.Delete && len(o.Cascade) == 0
+	isRoutine := o.Action == plan.Create || o.Action == plan.Update || o.Action == plan.Delete && len(o.Cascade) == 0 || o.RetainedFor > 0
 	return !p.Details && o.Generated && isRoutine && !o.Adopted && o.DataLoss == ""
 }
 

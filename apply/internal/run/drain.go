@@ -193,11 +193,10 @@ func (s labelsStep) advance(ctx context.Context) (status, error) {
 	return waitFor(oldPodsInterval, pending...), nil
 }
 
-// listOldPods returns the pods that still need the open policies: those that lack Writ's
-// labels, as a CronJob's may, and those that are stopping.
+// listOldPods returns the pods that still need the open policies: those that no policy selects,
+// as a CronJob's earlier pods, and those that are stopping.
 func (r labelsStep) listOldPods(ctx context.Context) (pending []Progress, _ error) {
-
-	enforced := map[string]bool{}
+	enforced := map[string][]object.Object{}
 	workloads := map[string]bool{} // by UID
 	for _, o := range r.plan.Objects {
 		outcome := o.Object
@@ -205,22 +204,22 @@ func (r labelsStep) listOldPods(ctx context.Context) (pending []Progress, _ erro
 			outcome = o.GetBase()
 		}
 		if lower.IsDefaultPolicy(outcome) {
-			enforced[o.Key.Namespace] = true
+			enforced[o.Key.Namespace] = append(enforced[o.Key.Namespace], outcome)
 		}
-		if o.Base != nil && lower.FindRelease(outcome) != "" {
+		if o.Base != nil && !outcome.IsZero() && access.IsWorkload(outcome) {
 			workloads[o.Base.UID] = true
 		}
 	}
 
-	for namespace := range enforced {
+	for namespace, policies := range enforced {
 		pods, err := r.listPodsOf(ctx, namespace, workloads)
 		if err != nil {
 			return nil, err
 		}
 
 		for _, pod := range pods {
-			if r.needsRolloutPolicy(pod) {
-				const message = "it is stopping or lacks Writ's labels, and nothing is enforced until it has ended; if it stays, delete it and apply again"
+			if r.needsRolloutPolicy(pod, policies) {
+				const message = "it is stopping or lacks the labels that the policies select, and nothing is enforced until it has ended; if it stays, delete it and apply again"
 				pending = append(pending, Progress{Key: pod.Key(), Status: converge.Status{State: converge.Moving, Reason: "OldPod", Message: message}})
 			}
 		}
@@ -252,7 +251,7 @@ func (r labelsStep) listPodsOf(ctx context.Context, namespace string, workloads 
 	return pods, nil
 }
 
-func (r labelsStep) needsRolloutPolicy(o object.Object) bool {
+func (r labelsStep) needsRolloutPolicy(o object.Object, policies []object.Object) bool {
 	pod, err := api.Decode[corev1.Pod](o)
 	if err != nil || podstate.Ended(pod) {
 		return false
@@ -261,5 +260,5 @@ func (r labelsStep) needsRolloutPolicy(o object.Object) bool {
 	if pod.DeletionTimestamp != nil {
 		return r.awaitsDeletedPod(pod)
 	}
-	return lower.FindRelease(o) == ""
+	return !slices.ContainsFunc(policies, func(policy object.Object) bool { return lower.Selects(policy, o) })
 }

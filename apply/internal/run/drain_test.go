@@ -80,7 +80,7 @@ func TestDeletedPodIsAwaitedUntilItIsOverdue(t *testing.T) {
 			if err != nil || (old.stopping == pod.Key()) != test.isAwaited {
 				t.Errorf("got the stopping pod %q and the error %v", old.stopping, err)
 			}
-			if got := (labelsStep{r.session}).needsRolloutPolicy(pod); got != test.isAwaited {
+			if got := (labelsStep{r.session}).needsRolloutPolicy(pod, nil); got != test.isAwaited {
 				t.Errorf("it needs the rollout policies: %t", got)
 			}
 			if got := strings.Count(fmt.Sprint(r.result.Warnings), "node busy has not confirmed the end of Pod shop/web-0"); got != test.warnings {

@@ -13,6 +13,7 @@ import (
 	"github.com/writ-dev/writ/apply/internal/canary"
 	"github.com/writ-dev/writ/apply/internal/journal"
 	"github.com/writ-dev/writ/apply/internal/plan"
+	"github.com/writ-dev/writ/apply/policyprobe"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 )
@@ -84,6 +85,9 @@ func (r *Run) Commit(ctx context.Context) *Result {
 
 // Finish runs all remaining steps.
 func (r *Run) Finish(ctx context.Context) *Result {
+	if r.plan.Probe != nil && r.Commit(ctx).Status == Running {
+		defer r.startProbe(ctx)()
+	}
 	if r.execute(ctx, len(r.plan.Steps)).Status != Running {
 		return r.result
 	}
@@ -94,6 +98,30 @@ func (r *Run) Finish(ctx context.Context) *Result {
 	r.result.Status = Succeeded
 	r.report(ctx)
 	return r.result
+}
+
+// startProbe tests the network plugin beside the remaining steps. The returned function adds the outcome to the result.
+func (r *Run) startProbe(ctx context.Context) (await func()) {
+	outcome := make(chan policyprobe.Result, 1)
+	switch p := r.plan.Probe; {
+	case p.LacksNodes:
+		outcome <- policyprobe.Result{Reason: "the cluster has no nodes"}
+	case r.options.NoWait:
+		outcome <- policyprobe.Result{Reason: "the apply did not wait"}
+	default:
+		go func() {
+			outcome <- policyprobe.Run(ctx, r.client, policyprobe.Options{Namespace: p.Namespace, Image: p.Image, IsOpenShift: p.IsOpenShift})
+		}()
+	}
+
+	return func() {
+		switch result := <-outcome; result.Verdict {
+		case policyprobe.NotEnforced:
+			r.result.Warnings.Add("the pods are NOT isolated, because the network plugin does not enforce NetworkPolicies: " + result.Reason)
+		case policyprobe.Unknown:
+			r.result.Warnings.Add("isolation is unverified: " + result.Reason)
+		}
+	}
 }
 
 // execute runs the steps before end, and stops at the first that does not pass.

@@ -3,6 +3,7 @@ package state
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
@@ -57,6 +58,7 @@ func (r *Snapshot) ReadMask(ctx context.Context, keys []object.Key, b *render.Bu
 	for _, name := range b.KnownSecretInputs {
 		inputs = append(inputs, b.Inputs[name])
 	}
+	values = slices.Clone(b.SecretValues)
 	for _, d := range b.Documents {
 		values = append(values, secret.ListValues(d.Object)...)
 	}

@@ -94,19 +94,30 @@ func (r *Survey) ReadNamespaces(ctx context.Context, names []string) error {
 	return err
 }
 
-// ReadUnenforced reads the workloads of all namespaces that declare Dependencies without policies.
-func (r *Survey) ReadUnenforced(ctx context.Context) error {
-	for _, kind := range lower.UnenforcedKinds {
-		list, err := r.Client.List(ctx, kind, api.ListOptions{LabelSelector: lower.LabelUnenforced})
-		if apierrors.IsForbidden(err) {
-			continue
-		}
-		if err != nil {
-			return fmt.Errorf("read %s: %w", kind.Resource, err)
-		}
-		r.Objects = append(r.Objects, list.Items...)
+// ReadCallers reads what may lead from any namespace to some: policies, aliases, and the workloads
+// that declare Dependencies without policies. It reports whether the user may list those policies.
+func (r *Survey) ReadCallers(ctx context.Context, namespaces []string) (isComplete bool, _ error) {
+	var requests []api.ListOptions
+	for _, selector := range lower.ListCallerSelectors(namespaces) {
+		requests = append(requests, api.ListOptions{LabelSelector: selector})
 	}
-	return nil
+	permitted, err := r.collect(ctx, api.NetworkPolicy, requests)
+	if err != nil {
+		return false, err
+	}
+
+	for _, kind := range lower.UnenforcedKinds {
+		if _, err := r.collect(ctx, kind, []api.ListOptions{{LabelSelector: lower.LabelUnenforced}}); err != nil {
+			return false, err
+		}
+	}
+
+	// Before Kubernetes 1.31, Services cannot be selected by their type.
+	_, err = r.collect(ctx, api.Service, []api.ListOptions{{FieldSelector: "spec.type=ExternalName"}})
+	if apierrors.IsBadRequest(err) {
+		err = r.Read(ctx, true, nil, api.Service)
+	}
+	return len(permitted) > 0, err
 }
 
 // readKind lists a kind in the namespaces where that has not been tried.

@@ -2,4 +2,4 @@
 name: production
 namespace: production
 # With --target kube. On a cluster with Cilium, "hosts: cilium" opens only the payment API.
-kubernetes: {dependencies: enforce, hosts: any-address}
+kubernetes: {hosts: any-address}

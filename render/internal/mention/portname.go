@@ -30,7 +30,7 @@ var (
 )
 
 // findNamedPorts returns the settings that have the name of a Service's port in place of its number.
-func (x index) findNamedPorts(d render.Document, pod *corev1.PodTemplateSpec, settings []setting) (found []Undeclared) {
+func (x Index) findNamedPorts(d render.Document, pod *corev1.PodTemplateSpec, settings []setting) (found []Undeclared) {
 	for _, s := range settings {
 		if envvar.IsNeverHost(s.key) {
 			continue
@@ -56,7 +56,7 @@ func (x index) findNamedPorts(d render.Document, pod *corev1.PodTemplateSpec, se
 
 			// The fix repeats the value, so it must not hold a credential.
 			isWhole := word == s.text && user == "" && plainPath.MatchString(rest)
-			if isWhole && s.isLiteral && !selectsPod(service, pod) {
+			if isWhole && s.isLiteral && !IsBackend(service, pod) {
 				u.Named.Variable = s.key
 				u.Named.Entry = formatEntry(scheme, name, rest)
 			}
@@ -78,7 +78,7 @@ func formatEntry(scheme, portName, rest string) string {
 
 // findLabel returns the key under which the library has declared a Dependency on the named
 // port. Without one it returns the name of the Service.
-func (x index) findLabel(u Undeclared, portName string) string {
+func (x Index) findLabel(u Undeclared, portName string) string {
 	workload := u.Workload.Object
 	for _, o := range x.dependencies[workload.Namespace()] {
 		target := o.Spec.Target.Service

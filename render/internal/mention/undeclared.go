@@ -69,14 +69,16 @@ type setting struct {
 	isLiteral bool
 }
 
-type index struct {
+// Index has the documents that addresses can refer to.
+type Index struct {
 	objects      map[object.Key]object.Object
 	dependencies map[string][]*api.Dependency // by namespace, as the following
 	routes       map[string][]reference.RouteRule
 }
 
-func newIndex(documents []render.Document) index {
-	x := index{
+// NewIndex indexes the documents of one environment.
+func NewIndex(documents []render.Document) Index {
+	x := Index{
 		objects:      map[object.Key]object.Object{},
 		dependencies: map[string][]*api.Dependency{},
 		routes:       map[string][]reference.RouteRule{},
@@ -101,49 +103,106 @@ func newIndex(documents []render.Document) index {
 // workload's own Services and Ingress hosts need none: it usually announces these addresses
 // instead of calling them.
 func FindUndeclared(documents []render.Document) (found []Undeclared) {
-	x := newIndex(documents)
+	x := NewIndex(documents)
 	for _, d := range documents {
 		template, path := api.PodTemplate(d.Object)
 		if template == nil {
 			continue
 		}
-		workload, first := d.Object.Key(), len(found)
-		settings := x.listSettings(workload.Namespace, path+".spec", &template.Spec)
-		for _, s := range settings {
-			for _, h := range envvar.FindHosts(s.key, s.text) {
-				key, service := x.findService(workload.Namespace, h.Name)
-				if service == nil || key.Namespace == workload.Namespace && selectsPod(service, template) {
-					continue
-				}
-				ports := service.Spec.Ports
-				if i := slices.IndexFunc(ports, func(p corev1.ServicePort) bool { return int(p.Port) == h.Port }); i >= 0 {
-					ports = ports[i : i+1]
-				} else if h.IsAmbiguous {
-					continue
-				}
-				u := Undeclared{Workload: d, Path: s.path, Setting: s.name, Service: key, Port: h.Port}
-				if len(ports) > 0 {
-					u.Port = int(ports[0].Port)
-				}
-				isKnown := slices.ContainsFunc(found[first:], func(o Undeclared) bool { return o.Service == key && o.Port == u.Port })
-				if u.Port > 0 && !isKnown && !x.isDeclared(workload, key, ports) {
-					found = append(found, u)
-				}
+		settings := x.listSettings(d.Object.Namespace(), path+".spec", &template.Spec)
+		for _, m := range x.findServices(d, template, path) {
+			if !x.isDeclared(d.Object.Key(), m.Service, m.ports) {
+				found = append(found, m.Undeclared)
 			}
 		}
-
 		found = append(found, x.findExternal(d, template, settings)...)
 		found = append(found, x.findNamedPorts(d, template, settings)...)
 	}
 	return found
 }
 
-func selectsPod(s *corev1.Service, pod *corev1.PodTemplateSpec) bool {
-	return len(s.Spec.Selector) > 0 && labels.SelectorFromSet(s.Spec.Selector).Matches(labels.Set(pod.Labels))
+// serviceAddress is the address of a Service, with the ports that it may mean.
+type serviceAddress struct {
+	Undeclared
+	ports []corev1.ServicePort
+}
+
+// findServices returns each Service port that a workload names. A Service outside the documents
+// counts if its name can be no other host's.
+func (x Index) findServices(d render.Document, template *corev1.PodTemplateSpec, path string) (found []serviceAddress) {
+	namespace := d.Object.Namespace()
+	for _, s := range slices.Concat(x.listSettings(namespace, path+".spec", &template.Spec), x.listFiles(d.Object)) {
+		for _, h := range envvar.FindHosts(s.key, s.text) {
+			key, service := x.findService(namespace, h.Name)
+			if name, _ := api.ParseServiceName(h.Name); service == nil && key.Name != "" && name.IsQualified() {
+				service = &corev1.Service{}
+			}
+			if service == nil || key.Namespace == namespace && IsBackend(service, template) {
+				continue
+			}
+
+			ports := service.Spec.Ports
+			if i := slices.IndexFunc(ports, func(p corev1.ServicePort) bool { return int(p.Port) == h.Port }); i >= 0 {
+				ports = ports[i : i+1]
+			} else if h.IsAmbiguous && service.Name != "" {
+				continue
+			}
+
+			u := Undeclared{Workload: d, Path: s.path, Setting: s.name, Service: key, Port: h.Port}
+			if len(ports) > 0 {
+				u.Port = int(ports[0].Port)
+			}
+			if u.Port > 0 && !slices.ContainsFunc(found, func(o serviceAddress) bool { return o.Service == key && o.Port == u.Port }) {
+				found = append(found, serviceAddress{u, ports})
+			}
+		}
+	}
+	return found
+}
+
+// listFiles returns the lines of the ConfigMaps and Secrets that a workload mounts, without comments.
+func (x Index) listFiles(workload object.Object) (all []setting) {
+	for _, r := range reference.ListDataSources(workload) {
+		if r.Is(reference.Environment) {
+			continue
+		}
+
+		data := x.readData(r.Target)
+		for _, key := range slices.Sorted(maps.Keys(data)) {
+			for line := range strings.Lines(data[key]) {
+				if r.ReadsKey(key) && strings.Contains(line, ":") && !strings.HasPrefix(strings.TrimSpace(line), "#") {
+					all = append(all, setting{path: r.Path, name: "file " + key, text: line})
+				}
+			}
+		}
+	}
+	return all
+}
+
+// ListCalledPorts returns the ports of each Service among the documents that a workload has the address of.
+func (x Index) ListCalledPorts(d render.Document) map[object.Key][]api.PortName {
+	called := map[object.Key][]api.PortName{}
+	template, path := api.PodTemplate(d.Object)
+	for _, m := range x.findServices(d, template, path) {
+		if len(m.ports) > 0 {
+			called[m.Service] = append(called[m.Service], api.PortName(strconv.Itoa(m.Port)))
+		}
+	}
+
+	for _, ports := range called {
+		slices.Sort(ports)
+	}
+	return called
+}
+
+// IsBackend reports whether a Service of their namespace selects some pods that serve. A Job may only share their labels.
+func IsBackend(s *corev1.Service, pod *corev1.PodTemplateSpec) bool {
+	serves := pod.Spec.RestartPolicy == "" || pod.Spec.RestartPolicy == corev1.RestartPolicyAlways
+	return serves && len(s.Spec.Selector) > 0 && labels.SelectorFromSet(s.Spec.Selector).Matches(labels.Set(pod.Labels))
 }
 
 // findService resolves NAME, NAME.NAMESPACE and their forms with .svc.
-func (x index) findService(namespace, host string) (object.Key, *corev1.Service) {
+func (x Index) findService(namespace, host string) (object.Key, *corev1.Service) {
 	name, ok := api.ParseServiceName(host)
 	if !ok || !name.IsWholeService() {
 		return object.Key{}, nil
@@ -159,7 +218,7 @@ func (x index) findService(namespace, host string) (object.Key, *corev1.Service)
 }
 
 // isDeclared reports whether the workload may reach one of the ports.
-func (x index) isDeclared(workload, service object.Key, ports []corev1.ServicePort) bool {
+func (x Index) isDeclared(workload, service object.Key, ports []corev1.ServicePort) bool {
 	isService := func(namespace, name string) bool {
 		return name == service.Name && cmp.Or(namespace, workload.Namespace) == service.Namespace
 	}
@@ -180,7 +239,7 @@ func (x index) isDeclared(workload, service object.Key, ports []corev1.ServicePo
 	})
 }
 
-func (x index) listSettings(namespace, path string, pod *corev1.PodSpec) (all []setting) {
+func (x Index) listSettings(namespace, path string, pod *corev1.PodSpec) (all []setting) {
 	for i, c := range pod.Containers {
 		all = append(all, x.listContainerSettings(namespace, lang.JoinIndex(path+".containers", i), c)...)
 	}
@@ -190,7 +249,7 @@ func (x index) listSettings(namespace, path string, pod *corev1.PodSpec) (all []
 	return all
 }
 
-func (x index) listContainerSettings(namespace, path string, c corev1.Container) (all []setting) {
+func (x Index) listContainerSettings(namespace, path string, c corev1.Container) (all []setting) {
 	for i, e := range c.Env {
 		s := setting{lang.JoinIndex(path+".env", i) + ".value", "variable " + e.Name, e.Name, e.Value, e.ValueFrom == nil}
 		if from := e.ValueFrom; from != nil && from.ConfigMapKeyRef != nil {
@@ -223,7 +282,7 @@ func (x index) listContainerSettings(namespace, path string, c corev1.Container)
 }
 
 // readData returns the values of a ConfigMap or Secret among the documents.
-func (x index) readData(key object.Key) map[string]string {
+func (x Index) readData(key object.Key) map[string]string {
 	o, ok := x.objects[key]
 	if !ok {
 		return nil

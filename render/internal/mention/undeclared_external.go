@@ -17,7 +17,7 @@ import (
 )
 
 // findExternal returns the external hosts that a workload names without a Dependency.
-func (x index) findExternal(d render.Document, pod *corev1.PodTemplateSpec, settings []setting) (found []Undeclared) {
+func (x Index) findExternal(d render.Document, pod *corev1.PodTemplateSpec, settings []setting) (found []Undeclared) {
 	workload := d.Object.Key()
 	for _, s := range settings {
 		for _, h := range envvar.FindHosts(s.key, s.text) {
@@ -36,7 +36,7 @@ func (x index) findExternal(d render.Document, pod *corev1.PodTemplateSpec, sett
 }
 
 // isInCluster recognizes SERVICE.NAMESPACE and POD.SERVICE, also for a Service of another project.
-func (x index) isInCluster(namespace, host string) bool {
+func (x Index) isInCluster(namespace, host string) bool {
 	first, rest, _ := strings.Cut(host, ".")
 	for _, name := range []string{host, rest} {
 		if _, service := x.findService(namespace, name); service != nil {
@@ -54,7 +54,7 @@ func (x index) isInCluster(namespace, host string) bool {
 }
 
 // isOwnRouteHost reports whether a route leads from a host to the pod.
-func (x index) isOwnRouteHost(namespace string, pod *corev1.PodTemplateSpec, host string) bool {
+func (x Index) isOwnRouteHost(namespace string, pod *corev1.PodTemplateSpec, host string) bool {
 	routes := x.routes[namespace]
 	return slices.ContainsFunc(routes, func(rule reference.RouteRule) bool {
 		isDefaultBackend := rule.Host == "" && rule.Path == ""
@@ -66,11 +66,11 @@ func (x index) isOwnRouteHost(namespace string, pod *corev1.PodTemplateSpec, hos
 		}
 
 		_, service := x.findService(namespace, rule.Backend.Target.Name)
-		return service != nil && selectsPod(service, pod)
+		return service != nil && IsBackend(service, pod)
 	})
 }
 
-func (x index) isExternalDeclared(workload object.Key, host string, port int) bool {
+func (x Index) isExternalDeclared(workload object.Key, host string, port int) bool {
 	return slices.ContainsFunc(x.dependencies[workload.Namespace], func(dependency *api.Dependency) bool {
 		switch d := dependency.Spec; {
 		case d.Consumer.Kind != workload.Kind || d.Consumer.Name != workload.Name:
@@ -95,7 +95,7 @@ func allowsExternal(target *api.ExternalTarget, host string, port int) bool {
 }
 
 // allowsExternalName reports whether the target is an ExternalName Service for the host.
-func (x index) allowsExternalName(namespace string, target *api.ServiceTarget, host string, port int) bool {
+func (x Index) allowsExternalName(namespace string, target *api.ServiceTarget, host string, port int) bool {
 	_, service := x.findService(cmp.Or(target.Namespace, namespace), target.Name)
 	if service == nil || !matchesHost(service.Spec.ExternalName, host) {
 		return false

@@ -103,7 +103,7 @@ func findOtherKeys(keys lang.Value) string {
 	return ""
 }
 
-// Decrypt verifies the file's MAC and returns the plaintext of each string by its
+// Decrypt verifies the file's MAC and returns the plaintext of each value by its
 // ciphertext. If ageKeys is nil, sops finds the user's keys. Otherwise it can use no others.
 func (f *File) Decrypt(ctx context.Context, ageKeys []string) (map[string]string, error) {
 	format := "json" // which preserves all whitespace, but holds only one document
@@ -141,5 +141,7 @@ func matchValues(encrypted, plain lang.Value, plaintexts map[string]string) {
 	}
 	if plain.Kind == lang.String && ParseType(encrypted.Text) == "str" && len(plain.Text) == measurePlaintext(encrypted.Text) {
 		plaintexts[encrypted.Text] = plain.Text
+	} else if slices.Contains([]string{"bool", "int", "float"}, ParseType(encrypted.Text)) {
+		plaintexts[encrypted.Text] = string(plain.AppendJSON(nil))
 	}
 }

@@ -69,7 +69,7 @@ func (b *batch) addCanary(s canaryplan.Stage) {
 	}
 
 	for _, e := range s.Extensions {
-		b.canary.widen(widening{Key: e.Key, dataKeys: e.DataKeys, addsAccess: e.AddsAccess})
+		b.canary.widen(widening{Key: e.Key, addsAccess: e.AddsAccess})
 	}
 	b.canary.widen(b.widenings...) // without these, the new pods get no requests
 	b.widenings = nil
@@ -134,13 +134,10 @@ func buildCanaryInput(ctx context.Context, p inputs, l *layout) (canaryplan.Inpu
 func buildCanaryDeployment(p inputs, l *layout, it *change.Item, c canaryplan.Change) canaryplan.Deployment {
 	d := canaryplan.Deployment{
 		Change: c, Pos: it.Pos, Previous: it.Previous, Hold: it.Hold,
-		IsAdopted: it.Adopted, ChangesTemplate: !it.Result.IsZero() && it.ReplacesPods(), RestartsForValues: manifest.RestartsForValues(it.Document),
+		IsAdopted: it.Adopted, ChangesTemplate: !it.Result.IsZero() && it.ReplacesPods(),
 		Unreachable: l.order.Unreachable[it.Key],
 	}
 
-	for _, source := range p.ListChangedSources(it) {
-		d.ChangedSources = append(d.ChangedSources, source.Key)
-	}
 	for _, rule := range p.Items {
 		if !change.GivesAccessTo(rule.Document, it.Key) {
 			continue

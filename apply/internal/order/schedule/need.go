@@ -144,15 +144,6 @@ func placePreparation(p inputs, l *layout) {
 
 	needs := l.order.Preparation
 	l.early.Members = slices.Clone(needs.Objects)
-	for _, it := range p.Items {
-		if !isExtensible(it) || !slices.Contains(needs.Configs, it.Key) {
-			continue
-		}
-		if keys := p.BuildChange(it).ListAddedKeys(); len(keys) > 0 {
-			l.early.widen(widening{Key: it.Key, dataKeys: keys})
-		}
-	}
-
 	for _, w := range l.order.Widenings {
 		if w.IsForHooks {
 			l.early.widen(widening{Widening: w})
@@ -162,10 +153,10 @@ func placePreparation(p inputs, l *layout) {
 
 // listOpenPolicies returns the rollout policies of a release whose enforcement begins or ends.
 func listOpenPolicies(ctx context.Context, p inputs) ([]object.Object, error) {
-	var policies, workloads []order.Change
+	policies := map[object.Key]object.Object{}
 	for _, it := range p.Items {
-		if c := (order.Change{Key: it.Key, Live: it.Live, Desired: it.FindOutcome()}); lower.IsDefaultPolicy(cmp.Or(c.Desired, c.Live)) {
-			policies = append(policies, c)
+		if policy := cmp.Or(it.FindOutcome(), it.Live); lower.IsDefaultPolicy(policy) {
+			policies[it.Key] = policy
 		}
 	}
 	if len(policies) == 0 || p.Target.ServesWritKinds() || !slices.ContainsFunc(p.Items, (*change.Item).MayChangeAccess) {
@@ -176,6 +167,7 @@ func listOpenPolicies(ctx context.Context, p inputs) ([]object.Object, error) {
 	if err != nil {
 		return nil, err
 	}
+	var workloads []order.Change
 	for _, it := range p.Items {
 		// Without the other policies, it is unknown what is closed already.
 		if mayHaveTraffic(it) && survey.CanList(api.NetworkPolicy, it.Key.Namespace) {

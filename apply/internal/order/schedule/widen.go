@@ -22,7 +22,7 @@ import (
 // what it adds, it is for a Monitor that gains metrics, or one for Prometheus whose labels change.
 type widening struct {
 	order.Widening
-	// dataKeys are the keys that a ConfigMap or Secret gains.
+	// dataKeys are the keys that the Secret with an instance's logins gains.
 	dataKeys []string
 	// addsAccess writes a Dependency or a generated policy whole. If that loses access which old
 	// pods need, a copy keeps it.
@@ -68,10 +68,9 @@ func (e widening) buildDocument(live, planned object.Object, target plan.Target)
 		return planned, nil
 	case api.Service.Is(live):
 		return e.widenService(live, planned, target)
-	case api.ConfigMap.Is(live):
-		return e.addKeys(api.ConfigMap, live, planned)
+
 	case api.Secret.Is(live):
-		return e.addKeys(api.Secret, live, planned)
+		return e.addKeys(live, planned)
 	case api.MonitorKind.Is(live):
 		wanted, _ := doc["spec"].(map[string]any)
 		doc["spec"] = manifest.With(spec, "metrics", wanted["metrics"])
@@ -106,8 +105,8 @@ func (e widening) widenService(live, planned object.Object, target plan.Target) 
 	return object.FromTree(doc)
 }
 
-func (e widening) addKeys(kind api.Kind, live, planned object.Object) (object.Object, error) {
-	doc, err := ownership.ExtractApplied(kind, live, api.ManagerApply)
+func (e widening) addKeys(live, planned object.Object) (object.Object, error) {
+	doc, err := ownership.ExtractApplied(api.Secret, live, api.ManagerApply)
 	if err != nil {
 		return live, err
 	}

@@ -41,7 +41,7 @@ Reading traffic needs the rights to list nodes and to get nodes/access. On Kuber
 usage and refused need the observer, and any attempt counts as use.
 
 On Kubernetes, dependencies come from the generated policies, so a release without
-"dependencies: enforce" has none. Their status is Allowed, Denied or Unknown; a missing
+enforcement has none. Their status is Allowed, Denied or Unknown; a missing
 Service or port is Denied. If Prometheus cannot be reached, 'get alerts' exits with 1.
 
 LAST CHANGE of a copy is applied, failed, not-awaited, unfinished, removing or empty. It

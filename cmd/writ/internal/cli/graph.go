@@ -11,6 +11,7 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/graph"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/inspect"
+	"github.com/writ-dev/writ/render/chartaccess"
 	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/project"
 )
@@ -139,5 +140,5 @@ func (a *app) readSourceGraph(ctx context.Context, src *sourceFlags, fetch *fetc
 	if release, _ := p.Release(e.Spec); target == check.Kubernetes {
 		return graph.ReadKubernetes(e.Bundle, release)
 	}
-	return graph.ReadDocuments(e.Documents)
+	return graph.ReadDocuments(chartaccess.Predict(e.Bundle).Documents)
 }

@@ -16,7 +16,7 @@ var silent = map[string]bool{
 	"writ agent": true, "writ server": true, "writ up": true, "writ ui": true, "writ logs": true, "writ init": true,
 	"writ cache clean": true, "writ image rm": true, "writ key new": true, "writ key rotate": true, "writ key prune": true,
 	"writ apparmor": true, "writ systemd": true, "writ fetch": true, "writ lsp": true, "writ debug": true,
-	"writ observer run": true, "writ exec": true,
+	"writ observer run": true, "writ exec": true, "writ takeover": true,
 }
 
 // TestHelp: every verb says in a line what it is for, shows how it is used, and

@@ -34,6 +34,7 @@ func registerRestrictionFlags(f *pflag.FlagSet, r *gitops.Restrictions) {
 	f.BoolVar(&r.AllowUnconfined, "allow-unconfined-tools", false, unconfinedUsage)
 	registerCapFlags(f, "", &r.MaxLimits)
 	registerNotifyHostFlag(f, "", &r.NotifyHosts)
+	registerChartHostFlag(f, "", &r.ChartHosts)
 
 	f.Func("prometheus-host", "`host` that Sources may name in kubernetes.prometheus.url, as HOST[:PORT], *.DOMAIN or http://HOST[:PORT] (repeatable; default: none)", func(text string) error {
 		entries := strings.Split(text, ",")
@@ -48,5 +49,14 @@ func registerNotifyHostFlag(f *pflag.FlagSet, prefix string, hosts *[]string) {
 		entries := strings.Split(text, ",")
 		*hosts = append(*hosts, entries...)
 		return gitsync.ValidateNotifyHosts(entries...)
+	})
+}
+
+// registerChartHostFlag adds the flag that lists the hosts from which sync downloads charts.
+func registerChartHostFlag(f *pflag.FlagSet, prefix string, hosts *[]string) {
+	f.Func(prefix+"chart-host", "`host` from which the charts that writ.lock pins may be downloaded, as HOST[:PORT], *.DOMAIN or http://HOST[:PORT] (repeatable; default: none)", func(text string) error {
+		entries := strings.Split(text, ",")
+		*hosts = append(*hosts, entries...)
+		return gitsync.ValidateChartHosts(entries...)
 	})
 }

@@ -142,7 +142,7 @@ diagnostics.`,
 	add("Write configuration", a.renderCmd(), a.evalCmd(), a.replCmd(), a.debugCmd(), a.whyCmd(), a.fmtCmd(), a.docsCmd(), a.lspCmd(),
 		a.fetchCmd(), a.vendorCmd(), live(a.schemaCmd()), a.imageCmd(), a.cacheCmd())
 	add("Test and review changes", a.checkCmd(), a.lintCmd(), a.testCmd(), live(a.diffCmd()), live(a.graphCmd()), a.refactorCmd(), a.unitsCmd())
-	add("Deploy", live(a.planCmd()), live(a.applyCmd()), live(a.syncCmd()), live(a.historyCmd()), live(a.rollbackCmd()), live(a.deleteCmd()))
+	add("Deploy", live(a.planCmd()), live(a.applyCmd()), live(a.takeoverCmd()), live(a.syncCmd()), live(a.historyCmd()), live(a.rollbackCmd()), live(a.deleteCmd()))
 	add("Inspect and operate applications", live(a.getCmd()), live(a.logsCmd()), live(a.execCmd()), live(a.uiCmd()), live(a.suggestCmd()), live(a.observerCmd()),
 		live(a.recommendCmd()), live(a.runCmd()), live(a.offerCmd()), live(a.rotateCmd()), live(a.dumpCmd()), live(a.loadCmd()))
 	add("Operate Writ's cluster", a.serverCmd(), a.agentCmd(), live(a.statusCmd()), live(a.loginCmd()), live(a.tokenCmd()), live(a.drainCmd()),

@@ -159,6 +159,7 @@ each a /12 to a /24.`,
 	f.BoolVar(&restrictions.AllowUnconfined, "sync-unconfined-tools", false, unconfinedUsage)
 	registerCapFlags(f, "sync-", &restrictions.MaxLimits)
 	registerNotifyHostFlag(f, "sync-", &restrictions.NotifyHosts)
+	registerChartHostFlag(f, "sync-", &restrictions.ChartHosts)
 	f.BoolVarP(&verbose, "verbose", "v", false, "enable verbose logging")
 	return cmd
 }

@@ -95,7 +95,7 @@ func (r *trafficRun) requireRefusal(args []string, risks []apply.Risk) {
 
 // listPlanFlags returns the flags that the manual prescribes for the newest version.
 func (r *trafficRun) listPlanFlags() (flags []string) {
-	if r.judge.history.RenamesRelease() {
+	if r.judge.history.RenamesRelease() || r.judge.adopts {
 		flags = append(flags, "--adopt")
 	}
 	if r.judge.consent != changes.ConsentUnneeded {

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -22,6 +23,7 @@ import (
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/changes"
+	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
 	"github.com/writ-dev/writ/internal/testenv"
 )
 
@@ -51,7 +53,7 @@ type trafficCluster struct {
 
 func startWritTrafficCluster(t *testing.T) *trafficCluster {
 	c := newLabCluster(t)
-	c.env = removeTestSettings(c.env)
+	c.env = addHelm(t, removeTestSettings(c.env))
 	c.startServer(labAddress, "--node-grace-period=10m", "--sync-files")
 	c.joinNodes("n1")
 	c.runOnPath(trafficPodSource, "writ", "image", "build", "-t="+trafficPodImage)
@@ -68,7 +70,7 @@ func startWritTrafficCluster(t *testing.T) *trafficCluster {
 
 func prepareKubeTrafficCluster(t *testing.T, node *kubeNode) *trafficCluster {
 	l := *node.lab
-	l.env = removeTestSettings(l.env)
+	l.env = addHelm(t, removeTestSettings(l.env))
 
 	program := buildTrafficPod(t)
 	pushTrafficPod(t, program)
@@ -91,7 +93,7 @@ func connectAdmin(t *testing.T, kubeconfig string) *client.Client {
 }
 
 // startCopyingRules keeps a copy of the policy engine's rules in a directory until the test
-// ends. A new pod waits there for its address, which a busy engine learns seconds late.
+// ends. A new pod of an app waits there for its address, which a busy engine learns seconds late.
 func startCopyingRules(t *testing.T) (dir string) {
 	dir = t.TempDir()
 	path := filepath.Join(dir, "rules")
@@ -115,22 +117,23 @@ func startCopyingRules(t *testing.T) (dir string) {
 	return dir
 }
 
-// formatProject returns the documents of a version, with pods that suit the cluster.
-func (c *trafficCluster) formatProject(p changes.Project, namespace string) string {
+// describePods returns what makes the pods of a sequence suit the cluster.
+func (c *trafficCluster) describePods(namespace string) changes.Pods {
 	pods := changes.Pods{
 		Container:    fmt.Sprintf("image: %q, args: [app, %s]", trafficPodImage, namespace),
 		Spec:         "terminationGracePeriodSeconds: 20",
 		DrainSeconds: 2,
 		ClassSuffix:  formatClassSuffix(namespace),
+		ChartLabels:  `{{ include "chart.selectorLabels" . | replace "\n" ", " }}`,
 	}
 	if c.target == apply.Writ {
-		return p.Format(pods)
+		return pods
 	}
 
 	pods.Mounts = "{name: rules, mountPath: /policy-engine, readOnly: true}"
 	pods.Volumes = fmt.Sprintf("{name: rules, hostPath: {path: %q}}", c.rulesDir)
 	pods.DrainSeconds = 5 // a busy kube-proxy needs that long to stop using a pod
-	return p.Format(pods)
+	return pods
 }
 
 // formatClassSuffix gives each run classes of its own.
@@ -139,6 +142,12 @@ func formatClassSuffix(namespace string) string { return "-" + namespace }
 // removeTestSettings returns an environment in which writ waits as long as it does for users.
 func removeTestSettings(env []string) []string {
 	return append(slices.Clone(env), "WRIT_SETTLE=", "WRIT_NETWORK_DELAY=", "NO_COLOR=1")
+}
+
+// addHelm puts the real Helm into the PATH of an environment.
+func addHelm(t *testing.T, env []string) []string {
+	tools := filepath.Join(testenv.RequireInstalled(t, "tools"), "bin")
+	return append(env, "PATH="+strings.Join([]string{harness.BinDir, tools, os.Getenv("PATH")}, ":"))
 }
 
 // buildTrafficPod uses the flags of 'writ image build', so that both share compiled packages.

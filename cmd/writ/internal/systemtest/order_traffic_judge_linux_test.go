@@ -36,6 +36,8 @@ type trafficJudge struct {
 	// consent is what the newest version needs, and hasConsented says that Writ has asked for it.
 	consent      changes.Consent
 	hasConsented bool
+	// adopts says that Helm has installed the first version, and no apply has succeeded since.
+	adopts bool
 	// left has the instances that the user has agreed to take from the first app.
 	left map[int]bool
 
@@ -86,6 +88,12 @@ func (j *trafficJudge) noteVersion(p changes.Project) {
 	}
 }
 
+// noteHelm allows the interruption that the pods of 'helm create' cause when they are first replaced.
+func (j *trafficJudge) noteHelm() {
+	j.adopts = true
+	j.unavoidable["NoDrain"] = true
+}
+
 func (j *trafficJudge) checkPlan(plan *apply.Plan) {
 	if plan.Target == apply.Writ && j.history.RedirectsDependency() {
 		j.unavoidable["Revoked"] = true
@@ -120,6 +128,7 @@ func (j *trafficJudge) noteSuccess(p changes.Project, now time.Time) {
 		j.excusedUntil = now
 	}
 	j.isExcused = false
+	j.adopts = false
 	j.history = changes.History{p}
 	delete(j.left, j.findWantedInstance())
 
@@ -168,6 +177,9 @@ func formatCalls(calls []trafficCall) string {
 // listSilentCallers returns the client and the calling apps of p, unless they have started a call since a time.
 func listSilentCallers(p changes.Project, calls []trafficCall, since time.Time) []string {
 	callers := []string{clientCaller}
+	if p.Partner != nil {
+		callers = append(callers, strconv.Itoa(p.Partner.ID))
+	}
 	for _, app := range p.Apps {
 		if len(app.Calls) > 0 || app.Instance.ID != 0 {
 			callers = append(callers, strconv.Itoa(app.ID))

@@ -29,7 +29,7 @@ const (
 	fullTrafficSeed  = 317
 )
 
-var trafficGenerator = changes.Generator{HasRows: true}
+var trafficGenerator = changes.Generator{HasRows: true, HasPartners: true}
 
 // TestOrderUnderTraffic is the traffic test on Writ's own cluster. TestKubeNode runs it on Kubernetes.
 func TestOrderUnderTraffic(t *testing.T) {

@@ -1,13 +1,10 @@
 package systemtest
 
 import (
-	"cmp"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -18,7 +15,6 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/changes"
-	"github.com/writ-dev/writ/cmd/writ/internal/systemtest/harness"
 )
 
 const (
@@ -49,6 +45,10 @@ type trafficRun struct {
 	goodPods map[string]string
 	// settledObjects describes the objects before the current commit, if the commit before has succeeded.
 	settledObjects string
+	// partner has the documents that the other release was last applied with.
+	partner string
+	// scaled has the apps that an autoscaler has scaled, and that every version since has had.
+	scaled map[int]bool
 	// transcript has the plans and the output of the current commit.
 	transcript strings.Builder
 }
@@ -106,7 +106,13 @@ func (r *trafficRun) runCommit(index int, commit changes.Commit) {
 	r.judge.noteVersion(commit.Project)
 	r.writeProject(commit.Project)
 
-	err := r.deploy(commit)
+	var err error
+	if index == 0 {
+		err = r.install(commit)
+	} else {
+		r.applyPartner(commit.Project, true)
+		err = r.deploy(commit)
+	}
 	if r.judge.lacksConsent() {
 		r.judge.reportf("a change that leaves data behind has not asked for consent")
 	}
@@ -146,6 +152,7 @@ func (r *trafficRun) deploy(commit changes.Commit) error {
 func (r *trafficRun) observeSuccess(p changes.Project) (calls, failures int) {
 	r.awaitOldPods()
 	r.checkServers()
+	r.checkAutoscaled(p)
 	r.goodRevision = r.readRevision(p.FormatRelease())
 	if r.judge.isExcused {
 		time.Sleep(recoveryTime)
@@ -194,36 +201,6 @@ func (r *trafficRun) observeCallers(p changes.Project) (count, failures int) {
 		}
 	}
 	return len(calls), r.judge.checkCalls(calls)
-}
-
-func (r *trafficRun) writeProject(p changes.Project) {
-	t := r.t.(*testing.T)
-	settings := fmt.Sprintf("{name: %s, namespace: %s, kubernetes: {dependencies: enforce}}\n", p.FormatRelease(), r.namespace)
-	harness.WriteFile(t, filepath.Join(r.project, "writ.yaml"), settings)
-
-	documents := r.cluster.formatProject(p, r.namespace)
-	harness.WriteFile(t, filepath.Join(r.project, "apps.yaml"), r.qualifyHosts(documents))
-
-	if r.cluster.ingress == "" {
-		harness.WriteFile(t, filepath.Join(r.project, "client.yaml"), r.formatClient(p))
-	}
-}
-
-// qualifyHosts keeps the routes of parallel sequences apart.
-func (r *trafficRun) qualifyHosts(text string) string {
-	return strings.ReplaceAll(text, ".example.com", "."+r.namespace+".example.com")
-}
-
-func (r *trafficRun) formatClient(p changes.Project) string {
-	text, err := os.ReadFile(filepath.Join("testdata", "changes", "client.yaml"))
-	must(r.t, err)
-
-	first := p.Apps[0]
-	return strings.NewReplacer(
-		"$NAMESPACE", r.namespace,
-		"$FIRST_PORT", cmp.Or(first.PortName, "http"),
-		"$FIRST_ID", strconv.Itoa(first.ID),
-	).Replace(string(text))
 }
 
 // startClient sends requests through the route of the first app.

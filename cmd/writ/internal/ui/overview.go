@@ -9,7 +9,6 @@ import (
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cmd/writ/internal/view/graph"
-	"github.com/writ-dev/writ/render"
 )
 
 // overview is the live graph. Requests share it, so none may change it.
@@ -56,7 +55,7 @@ func (s *server) addUnenforcedEdges(ctx context.Context, o *overview) error {
 	if err != nil {
 		return err
 	}
-	if k := p.Bundle.Kubernetes; k != nil && k.Dependencies == render.DependenciesEnforce {
+	if p.Bundle.Kubernetes.IsEnforced() {
 		return nil
 	}
 

@@ -204,11 +204,7 @@ func (s *session) editSettings(steps ...step) func(*render.Bundle) ([]edit, erro
 // insertSetting adds a value below the project's section for Kubernetes.
 func (s *session) insertSetting(value string, path ...string) step {
 	return func(source declare.Source) (declare.Insertion, bool) {
-		top := source.Root
-		if len(top.Children) > 0 && top.Children[0].Bracket == '{' {
-			top = top.Children[0]
-		}
-		return source.InsertField(top, nil, declare.Field{Path: slices.Concat(s.findSection(), path), Value: value})
+		return source.InsertField(source.FindTop(), nil, declare.Field{Path: slices.Concat(s.findSection(), path), Value: value})
 	}
 }
 

@@ -48,10 +48,11 @@ func (a Addon) Load(ctx context.Context, namespace string, settings any) (*proje
 	}
 	defer os.RemoveAll(dir)
 
+	// An add-on connects to what its users name later, such as their repositories.
 	files := map[string][]byte{
 		"main.jsonnet":       a.Program,
 		"settings.libsonnet": encoded,
-		render.ProjectFile:   fmt.Appendf(nil, "name: %s\nnamespace: %q\n", a.Name, namespace),
+		render.ProjectFile:   fmt.Appendf(nil, "name: %s\nnamespace: %q\nkubernetes: {dependencies: skip}\n", a.Name, namespace),
 	}
 	for name, text := range files {
 		if err := os.WriteFile(filepath.Join(dir, name), text, 0o600); err != nil {

@@ -3,6 +3,7 @@
 package gitops
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -15,8 +16,11 @@ import (
 	"github.com/writ-dev/writ/cmd/writ/internal/base/destination"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/imagepin"
+	"github.com/writ-dev/writ/cmd/writ/internal/deploy"
+	"github.com/writ-dev/writ/cmd/writ/internal/source/fetch"
 	"github.com/writ-dev/writ/internal/locate"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/lang/lockfile"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/cache"
 	"github.com/writ-dev/writ/render/project"
@@ -97,12 +101,13 @@ func (s sourceRenderer) buildRendering(p *project.Project, e project.Environment
 		return one
 	}
 
-	one.RenderUpgrade = func(ctx context.Context) (_ *gitsync.Rendering, err error) {
-		upgrade := e
-		if upgrade.Bundle, err = p.LoadUpgrade(s.restrictions.confineTools(ctx), e); err != nil {
+	one.RenderCharts = func(ctx context.Context, r gitsync.ChartRequest) (_ *gitsync.Rendering, err error) {
+		complete := e
+		o := project.ChartOptions{IsUpgrade: r.IsUpgrade, LookUp: deploy.LookUpIn(r.Client), FindAgeKeys: r.FindAgeKeys}
+		if complete.Bundle, err = p.RenderCharts(s.restrictions.confineTools(ctx), e, o); err != nil {
 			return nil, relocateToRepository(s.restrictions.explainCaps(err), tree)
 		}
-		return s.buildRendering(p, upgrade, tree, report), nil
+		return s.buildRendering(p, complete, tree, report), nil
 	}
 	return one
 }
@@ -130,7 +135,16 @@ func (s sourceRenderer) loadProject(ctx context.Context, r gitsync.Request) (*pr
 	if err := requireImages(p); err != nil {
 		return nil, err
 	}
-	return p.Load(ctx)
+	result, err := p.Load(ctx)
+	if err == nil || !slices.ContainsFunc(diag.From(err), func(d diag.Diagnostic) bool { return d.Code == lockfile.Code }) {
+		return result, err
+	}
+	// A chart that cannot be downloaded may be one that this environment does not use.
+	failure := fetch.PinnedCharts(ctx, p.Root, s.restrictions.checkChartRepository)
+	if result, err = p.Load(ctx); err != nil {
+		return nil, cmp.Or(failure, err)
+	}
+	return result, nil
 }
 
 // requireImages fails if a selected environment would have to build an image.

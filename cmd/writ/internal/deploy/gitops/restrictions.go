@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/writ-dev/writ/apply/gitsync"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/host"
 	"github.com/writ-dev/writ/internal/confine"
 	"github.com/writ-dev/writ/internal/locate"
@@ -30,6 +31,12 @@ type Restrictions struct {
 	MaxLimits render.Limits
 	// NotifyHosts and PrometheusHosts are as in gitsync.Options.
 	NotifyHosts, PrometheusHosts []string
+	// ChartHosts are the repositories from which pinned charts are downloaded, in the same form.
+	ChartHosts []string
+}
+
+func (r Restrictions) checkChartRepository(repository string) error {
+	return gitsync.CheckChartRepository(r.ChartHosts, repository)
 }
 
 func (r Restrictions) resolveLimits() render.Limits {
@@ -88,6 +95,9 @@ func (r Restrictions) formatFlags() (flags []string) {
 	}
 	for _, entry := range r.PrometheusHosts {
 		flags = append(flags, "--prometheus-host="+entry)
+	}
+	for _, entry := range r.ChartHosts {
+		flags = append(flags, "--chart-host="+entry)
 	}
 	return flags
 }

@@ -131,7 +131,7 @@ func completeSettings(b *render.Bundle) *render.Kubernetes {
 	}
 
 	settings := *cmp.Or(b.Kubernetes, new(render.Kubernetes))
-	settings.Dependencies = cmp.Or(settings.Dependencies, render.DependenciesEnforce)
+
 	settings.Hosts = cmp.Or(settings.Hosts, render.HostsAnyAddress)
 	return &settings
 }

@@ -339,6 +339,7 @@ func (s *session) deliverAndCommit(ctx context.Context, c *copies.Copy, change *
 		defer stop()
 	}
 	s.monitor.Change = change
+	change.Plan.Probe = nil // reportEnforcement runs it in every session
 	_, err := change.Commit(ctx, o)
 	return err
 }

@@ -105,7 +105,7 @@ func (c *Copy) plan(ctx context.Context, o apply.Options, m *Mark) (*deploy.Chan
 		}
 	}
 
-	isEnforced := !c.Cluster.IsKubernetes() || b.Kubernetes != nil && b.Kubernetes.Dependencies == render.DependenciesEnforce
+	isEnforced := !c.Cluster.IsKubernetes() || b.Kubernetes.IsEnforced()
 	if !isEnforced {
 		change.Plan.Warnings = append(change.Plan.Warnings, "no policy keeps the copy from connecting to other namespaces, because kubernetes.dependencies is not enforce")
 	}

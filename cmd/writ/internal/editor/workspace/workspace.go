@@ -22,6 +22,7 @@ import (
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/lang/worker"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/chartaccess"
 	"github.com/writ-dev/writ/render/check"
 	"github.com/writ-dev/writ/render/lint"
 	"github.com/writ-dev/writ/render/project"
@@ -286,7 +287,9 @@ func (s *Snapshot) check(ctx context.Context, c project.Config, cache *check.Cac
 		s.undeclared = make([][]lint.Undeclared, len(r.Environments))
 
 		for i, e := range r.Environments {
-			search.Go(func() { s.undeclared[i] = lint.FindUndeclared(s.project.File, e.Spec.Name, e.Documents) })
+			search.Go(func() {
+				s.undeclared[i] = lint.FindUndeclared(s.project.File, e.Spec.Name, chartaccess.Predict(e.Bundle).Documents)
+			})
 		}
 	}
 
@@ -297,6 +300,8 @@ func (s *Snapshot) check(ctx context.Context, c project.Config, cache *check.Cac
 	} else if err != nil {
 		return nil, err
 	}
+	// findUndeclared has these too, with their fixes.
+	checked.Findings = slices.DeleteFunc(checked.Findings, func(f check.Finding) bool { return f.Code == lint.CodeUndeclared })
 	if !s.hasProjectFile() { // a CUE package may be a library
 		checked.Findings = slices.DeleteFunc(checked.Findings, func(f check.Finding) bool { return f.Code == codeNoDocuments })
 	}

@@ -26,6 +26,14 @@ func Scan(file, text string) Source {
 	return Source{language, text, outline.Scan(language, text)}
 }
 
+// FindTop returns the mapping of a YAML file with one document, in block or flow style.
+func (s Source) FindTop() *outline.Node {
+	if len(s.Root.Children) > 0 && s.Root.Children[0].Bracket == '{' {
+		return s.Root.Children[0]
+	}
+	return s.Root
+}
+
 // Insertion is text to add at an offset.
 type Insertion struct {
 	Offset int

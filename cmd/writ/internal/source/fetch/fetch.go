@@ -142,6 +142,37 @@ func Missing(ctx context.Context, c project.Config, paths []string, o Options) e
 	return err
 }
 
+// PinnedCharts downloads the charts that the lock file of a module pins and that are missing. It
+// contacts a repository only if check returns nil for it, and changes no pin.
+func PinnedCharts(ctx context.Context, root string, check func(repository string) error) error {
+	f := newFetcher(Options{Locked: true})
+	defer f.close()
+
+	s, err := f.openStore(root)
+	if err != nil {
+		return err
+	}
+
+	var uses []lockfile.Use
+	for _, chart := range s.lock.Charts {
+		if _, isPresent := s.readArchive(chart); isPresent {
+			continue
+		}
+
+		if err := check(chart.Repository); err != nil {
+			f.fail(s, newError(chart.Pos, err.Error(), "the chart %s is not in the commit, and may not be downloaded", chart.Request))
+		} else {
+			uses = append(uses, lockfile.Use{Request: chart.Request, Pos: chart.Pos, IsForWrit: true})
+		}
+	}
+
+	if _, err := f.downloadCharts(ctx, s, uses); err != nil {
+		return err
+	}
+	needed, _ := f.divideUnavailable()
+	return append(f.failures, needed...).Err()
+}
+
 // ReportFailures adds the errors of Missing to a report, in place of the advice to fetch. If
 // the report is filtered, it leaves out the errors that replace nothing.
 func ReportFailures(report *check.Report, failures diag.List, isFiltered bool) {
@@ -308,7 +339,9 @@ func (f *fetcher) fetchCharts(ctx context.Context, c project.Config) error {
 // reportDownload prints what was fetched.
 func (f *fetcher) reportDownload(what string) {
 	f.downloads++
-	f.UI.Step("fetched", "%s", terminal.Sanitize(what))
+	if f.UI != nil {
+		f.UI.Step("fetched", "%s", terminal.Sanitize(what))
+	}
 }
 
 func newError(pos diag.Position, hint, format string, args ...any) diag.List {

@@ -194,7 +194,7 @@ func (c *cluster) startPod(ctx context.Context, o object.Object) {
 func (c *cluster) readVariables(pod *corev1.Pod) (variables []string) {
 	for _, v := range pod.Spec.Containers[0].Env {
 		if v.ValueFrom != nil && v.ValueFrom.SecretKeyRef != nil {
-			v.Value = c.readSecret(v.ValueFrom.SecretKeyRef)
+			v.Value = readSecret(c.store.View(), v.ValueFrom.SecretKeyRef)
 		}
 		variables = append(variables, v.Name+"="+v.Value)
 	}
@@ -218,8 +218,8 @@ func (c *cluster) readVariables(pod *corev1.Pod) (variables []string) {
 }
 
 // readSecret returns "" for a missing Secret, with which a real pod would not start.
-func (c *cluster) readSecret(key *corev1.SecretKeySelector) string {
-	secret, exists := c.store.View().Get(api.Secret.Key(namespace, key.Name))
+func readSecret(view store.Snapshot, key *corev1.SecretKeySelector) string {
+	secret, exists := view.Get(api.Secret.Key(namespace, key.Name))
 	if !exists {
 		return ""
 	}

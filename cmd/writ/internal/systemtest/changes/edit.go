@@ -36,13 +36,14 @@ const (
 	editDropPort = "drop port"
 	editReverse  = "reverse dependency"
 	editRotate   = "rotate"
-	editSecret   = "secret"
+
+	editPartnerPort = "partner port"
 )
 
 var editKinds = []editKind{
 	{"image", always(func(e *editor, a *App) { a.Image = e.serial })},
 	{"variable", always(func(e *editor, a *App) { a.Variable = e.serial })},
-	{editSecret, always(func(e *editor, a *App) { a.Secret = e.serial })},
+	{"secret", always(func(e *editor, a *App) { a.Secret = e.serial })},
 	{"replicas", always(func(_ *editor, a *App) { a.Replicas = 3 - a.Replicas })},
 	{"labels", always(func(e *editor, a *App) { a.Track = e.name("track") })},
 	{"selector", (*editor).changeSelector},
@@ -65,6 +66,7 @@ var editKinds = []editKind{
 	{"canary", (*editor).addCanary},
 	{"break app", always(func(_ *editor, a *App) { a.IsBroken = true })},
 	{"break hook", (*editor).breakHook},
+	{editPartnerPort, (*editor).movePartner},
 }
 
 func always(change func(*editor, *App)) editFunc {
@@ -122,7 +124,8 @@ func (e *editor) changeSelector(a *App) bool {
 
 // switchPort moves an app's callers to its spare port.
 func (e *editor) switchPort(a *App) bool {
-	if a.Spare.Name == "" {
+	// The policy of another release follows its port to a new number, but not to another port.
+	if a.Spare.Name == "" || e.callsPartner(*a) {
 		return false
 	}
 
@@ -294,5 +297,13 @@ func (e *editor) breakHook(*App) bool {
 		return false
 	}
 	e.Hook.IsBroken = true
+	return true
+}
+
+func (e *editor) movePartner(*App) bool {
+	if e.Partner == nil {
+		return false
+	}
+	e.Partner.ContainerPort = 8000 + e.serial
 	return true
 }

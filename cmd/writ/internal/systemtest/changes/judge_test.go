@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/writ-dev/writ/cluster/api"
@@ -34,6 +35,8 @@ type judge struct {
 	history History
 	// claims has the claims of all versions that have succeeded, by the ID of their instance.
 	claims map[int]object.Key
+	// scaled has the apps that an autoscaler has scaled, and that every version since has had.
+	scaled map[int]bool
 	// accepted has the names of the risks that have had consent.
 	accepted []string
 	// violation is the first one found.
@@ -52,6 +55,11 @@ func (j *judge) declare(p Project) {
 		for _, call := range app.Calls {
 			j.declared[[2]string{fmt.Sprint(app.ID), fmt.Sprint(call.Target)}] = true
 		}
+		for _, other := range p.Apps {
+			if p.IsChart {
+				j.declared[[2]string{fmt.Sprint(app.ID), fmt.Sprint(other.ID)}] = true
+			}
+		}
 		if app.Instance.ID != 0 {
 			j.declared[[2]string{fmt.Sprint(app.ID), fmt.Sprint(app.Instance.ID)}] = true
 		}
@@ -60,6 +68,7 @@ func (j *judge) declare(p Project) {
 
 // expectRemovals stops expecting anything of the apps that a version lacks, except through their callers.
 func (j *judge) expectRemovals(p Project) {
+	maps.DeleteFunc(j.scaled, func(id int, _ bool) bool { return p.Find(id) == nil })
 	for name := range j.working {
 		if id, err := strconv.Atoi(name); err == nil && id != 0 && p.Find(id) == nil {
 			delete(j.working, name)
@@ -84,6 +93,7 @@ func (j *judge) reset(p Project) {
 
 func (j *judge) observeWrite(before, after store.Snapshot, random *rand.Rand) {
 	j.checkData(before, after)
+	j.checkValues(before, after)
 
 	isChanged := func(kind api.Kind) bool {
 		return before.Mark(kind.Group, kind.Kind) != after.Mark(kind.Group, kind.Kind)
@@ -98,6 +108,34 @@ func (j *judge) observeWrite(before, after store.Snapshot, random *rand.Rand) {
 		}
 	}
 	j.check(readState(after))
+}
+
+// checkValues requires that each pod of an app or a hook would get its own token if its container started again.
+func (j *judge) checkValues(before, after store.Snapshot) {
+	if before.Mark("", api.Secret.Kind) == after.Mark("", api.Secret.Kind) && before.Mark("", api.Pod.Kind) == after.Mark("", api.Pod.Kind) {
+		return
+	}
+
+	for _, pod := range readState(after).pods {
+		i := slices.IndexFunc(pod.Spec.Containers[0].Env, func(v corev1.EnvVar) bool { return v.Name == "TOKEN" })
+		if i < 0 || !isWorking(pod) || pod.DeletionTimestamp != nil {
+			continue
+		}
+
+		token := readVariable(pod, "TOKEN")
+		if wanted := readVariable(pod, "WANTED_TOKEN"); token == "" || token != cmp.Or(wanted, token) {
+			j.report("%s has started with the token %q", pod.Name, token)
+		}
+		// A workload that is pruned keeps its values only until its successor is ready.
+		newest := j.history[len(j.history)-1]
+		isServing := hasCondition(pod, corev1.PodReady) && newest.hasWorkload(findWorkload(pod))
+		if _, exists := after.Get(api.Deployment.Key(namespace, findWorkload(pod))); !exists {
+			continue // a failed canary has removed it
+		}
+		if now := readSecret(after, pod.Spec.Containers[0].Env[i].ValueFrom.SecretKeyRef); now != token && isServing {
+			j.report("%s has started with the token %q, and would now get %q", pod.Name, token, now)
+		}
+	}
 }
 
 // listSteps returns the states between two, in an order that package kube may write them in.
@@ -245,6 +283,17 @@ func (j *judge) checkResult(view store.Snapshot, p Project) {
 	for _, o := range listObjects(view) {
 		if strings.Contains(o.Name(), "retiring") || strings.Contains(o.Name(), "rollout") {
 			j.report("%s is left over", o.Key())
+		}
+	}
+	for _, app := range p.Apps {
+		isOwn := func(pod *corev1.Pod) bool { return findWorkload(pod) == app.Name && isWorking(pod) }
+		if i := slices.IndexFunc(s.pods, isOwn); i >= 0 && readVariable(s.pods[i], "TOKEN") != fmt.Sprint("value-", app.Secret) {
+			j.report("%s has the token of another version", s.pods[i].Name)
+		}
+
+		deployment, _ := view.Get(api.Deployment.Key(namespace, app.Name))
+		if app.HasAutoscaler && j.scaled[app.ID] && *decode[appsv1.Deployment](deployment).Spec.Replicas != ScaledReplicas {
+			j.report("%s lacks the pods that its autoscaler has chosen", app.Name)
 		}
 	}
 	for _, pod := range s.pods {

@@ -150,9 +150,7 @@ type session struct {
 	isEarlySuccessorAllowed bool
 	// hasUnawaitedRotation says that the server may restart a workload during a later apply.
 	hasUnawaitedRotation bool
-	// hasEditedSecret says that a canary may be refused, because its pods would have old values.
-	// That outlasts a rollback, which keeps the present values.
-	hasEditedSecret bool
+
 	// rivals are the applies that a later commit overtakes.
 	rivals sync.WaitGroup
 	log    safeLog
@@ -164,16 +162,50 @@ func runSequence(t *testing.T, seed uint64, sequence Sequence) (violation, log s
 		for i := 0; i < len(sequence) && !hasViolation; i++ {
 			fmt.Fprintf(&s.log, "=== commit %d, target %q, polling: %t\n", i, s.target, s.polls)
 			s.runCommit(ctx, sequence[i])
+			if i == 0 {
+				s.scaleUp(ctx, sequence[0].Project)
+			}
 			s.withJudge(func(j *judge) { hasViolation = j.violation != "" })
 		}
 	})
+}
+
+// scaleUp does what the autoscalers would.
+func (s *session) scaleUp(ctx context.Context, p Project) {
+	for _, app := range p.Apps {
+		if !app.HasAutoscaler {
+			continue
+		}
+
+		live, err := s.client.Get(ctx, api.Deployment.Key(namespace, app.Name))
+		if err == nil {
+			err = scale(ctx, s.client, live)
+		}
+		s.withJudge(func(j *judge) {
+			j.scaled[app.ID] = true
+			if err != nil {
+				j.report("scale %s: %v", app.Name, err)
+			}
+		})
+	}
+	time.Sleep(time.Minute)
+}
+
+func scale(ctx context.Context, c api.Client, deployment object.Object) error {
+	tree := deployment.Tree()
+	tree["spec"].(map[string]any)["replicas"] = json.Number(fmt.Sprint(ScaledReplicas))
+	scaled, err := object.FromTree(tree)
+	if err == nil {
+		_, err = c.Update(ctx, scaled)
+	}
+	return err
 }
 
 // runSession calls use with a new cluster and a fake clock.
 func runSession(t *testing.T, seed uint64, use func(context.Context, *session)) (violation, log string) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &session{target: []apply.Target{apply.Writ, apply.Kube}[seed%2], polls: seed%4 >= 2, unavoidable: map[string]bool{}}
-		j := &judge{writesOneByOne: s.target == apply.Kube, declared: map[[2]string]bool{}, claims: map[int]object.Key{}}
+		j := &judge{writesOneByOne: s.target == apply.Kube, declared: map[[2]string]bool{}, claims: map[int]object.Key{}, scaled: map[int]bool{}}
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 
@@ -215,7 +247,7 @@ func (s *session) runCommit(ctx context.Context, next Commit) {
 		j.forbidsCycles = commit.hasOnly(editReverse) && !s.last.HasCycle() && !commit.Project.HasCycle()
 	})
 	s.last = commit.Project
-	s.hasEditedSecret = s.hasEditedSecret || commit.has(editSecret)
+
 	s.hasUnawaitedRotation = s.hasUnawaitedRotation || (commit.IsAbandoned && commit.has(editRotate))
 
 	if commit.IsOvertaken {
@@ -376,17 +408,11 @@ func (s *session) applyOnce(ctx context.Context, c api.Client, commit *attempt, 
 		return err
 	}
 
-	compute := func() (*apply.Plan, error) {
-		if commit.IsRollback {
-			return apply.ComputeRollback(ctx, c, commit.goodRevision, options)
-		}
-		return apply.Compute(ctx, c, bundle, options)
-	}
-
-	plan, err := compute()
-	if err != nil && s.hasEditedSecret && strings.Contains(err.Error(), "its pods change together with their values") {
-		options.SkipCanaries = true // as the error advises
-		plan, err = compute()
+	var plan *apply.Plan
+	if commit.IsRollback {
+		plan, err = apply.ComputeRollback(ctx, c, commit.goodRevision, options)
+	} else {
+		plan, err = apply.Compute(ctx, c, bundle, options)
 	}
 	if err != nil {
 		return err
@@ -502,8 +528,29 @@ func (silentMetrics) QueryPrometheus(context.Context, string, string, url.Values
 func (silentMetrics) ListAlerts(context.Context, string) ([]api.Alert, error) { return nil, nil }
 
 func buildBundle(p Project) (*render.Bundle, error) {
-	var objects []object.Object
-	for text := range strings.SplitSeq(p.Format(Pods{Container: `image: "app:1"`, Spec: "nodeName: node", DrainSeconds: 2}), "\n---\n") {
+	chart, manifests := p.Format(Pods{Container: `image: "app:1"`, Spec: "nodeName: node", DrainSeconds: 2, ChartLabels: "app.kubernetes.io/instance: app"})
+	ofChart, chartErr := parseDocuments(chart)
+	others, err := parseDocuments(manifests)
+	if err := cmp.Or(chartErr, err); err != nil {
+		return nil, err
+	}
+
+	bundle := render.FromObjects(slices.Concat(ofChart, others))
+	if p.IsChart {
+		bundle.Charts = []render.RenderedChart{{Name: "chart"}}
+		for _, o := range ofChart {
+			bundle.Charts[0].Objects = append(bundle.Charts[0].Objects, o.Key())
+		}
+	}
+
+	return bundle.Bind(nil)
+}
+
+func parseDocuments(documents string) (objects []object.Object, _ error) {
+	for text := range strings.SplitSeq(documents, "\n---\n") {
+		if strings.TrimSpace(text) == "" {
+			continue
+		}
 		if !strings.Contains(text, "kind: ServiceClass") && !strings.Contains(text, "kind: Blueprint") {
 			text = strings.Replace(text, "metadata: {", "metadata: {namespace: "+namespace+", ", 1)
 		}
@@ -519,10 +566,7 @@ func buildBundle(p Project) (*render.Bundle, error) {
 		}
 		objects = append(objects, o)
 	}
-
-	bundle := render.FromObjects(objects)
-	bundle.Kubernetes = &render.Kubernetes{Dependencies: render.DependenciesEnforce}
-	return bundle.Bind(nil)
+	return objects, nil
 }
 
 // safeLog collects the output of applies that run at the same time.

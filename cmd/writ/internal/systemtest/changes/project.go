@@ -20,6 +20,10 @@ type Project struct {
 	Apps []App
 	// Hook, if set, runs before each apply.
 	Hook *App
+	// IsChart says that the apps and the hook come from a chart, which declares no call of an app.
+	IsChart bool
+	// Partner, if set, is the app of another release. It calls the first app, and the first app calls it.
+	Partner *App
 }
 
 // App is a Deployment with its Service, Secret, route and Dependencies.
@@ -49,9 +53,14 @@ type App struct {
 	// IsBroken pods never become ready, and IsSlow pods take long.
 	IsBroken, IsSlow    bool
 	HasCanary, HasOffer bool
+	// HasAutoscaler leaves the number of pods to an autoscaler, which has chosen ScaledReplicas.
+	HasAutoscaler bool
 	// IsRecreated and HasNumericTarget make some changes interrupt the app.
 	IsRecreated, HasNumericTarget bool
 }
+
+// ScaledReplicas is the number of pods of an app with an autoscaler.
+const ScaledReplicas = 2
 
 // Port is one port of an app's Service and of its container.
 type Port struct {
@@ -71,7 +80,11 @@ type Call struct {
 
 // Clone returns a copy that shares nothing with p.
 func (p Project) Clone() Project {
-	clone := Project{Name: p.Name, Apps: slices.Clone(p.Apps)}
+	clone := p
+	clone.Apps = slices.Clone(p.Apps)
+	if p.Partner != nil {
+		clone.Partner = new(*p.Partner)
+	}
 	if p.Hook != nil {
 		clone.Hook = new(*p.Hook)
 	}
@@ -130,6 +143,8 @@ type Pods struct {
 	Mounts, Volumes string
 	// ClassSuffix ends the names of the classes, which all namespaces of a cluster share.
 	ClassSuffix string
+	// ChartLabels are in each selector of a chart.
+	ChartLabels string
 }
 
 func (p Pods) formatContainer() string {
@@ -146,27 +161,51 @@ func (p Pods) formatSpec() string {
 	return p.Spec + ", volumes: [" + p.Volumes + "]"
 }
 
-// Format returns the project's documents as YAML.
-func (p Project) Format(pods Pods) string {
-	var documents []string
+// Format returns the project's documents as YAML: those of its chart, and the others.
+func (p Project) Format(pods Pods) (chart, manifests string) {
+	var objects, declarations []string
 	for _, app := range p.Apps {
-		documents = append(documents, app.formatSecret(), p.formatDeployment(app, pods), app.formatService())
-		documents = append(documents, p.formatDependencies(app, "Deployment", pods)...)
+		objects = append(objects, app.formatSecret(), p.formatDeployment(app, pods), p.formatService(app, pods))
+		declarations = append(declarations, p.formatDependencies(app, "Deployment", pods)...)
 
 		if app.HasOffer {
-			documents = append(documents, app.formatOffer())
+			declarations = append(declarations, app.formatOffer())
 		}
 		if app.Route != "" {
-			documents = append(documents, app.formatRoute())
+			objects = append(objects, app.formatRoute())
+		}
+		if app.HasAutoscaler {
+			objects = append(objects, app.formatAutoscaler())
 		}
 	}
 
-	documents = append(documents, p.formatInstances(pods)...)
+	declarations = append(declarations, p.formatInstances(pods)...)
 	if p.Hook != nil {
-		documents = append(documents, p.formatHook(pods))
-		documents = append(documents, p.formatDependencies(*p.Hook, "Job", pods)...)
+		objects = append(objects, p.formatHook(pods))
+		declarations = append(declarations, p.formatDependencies(*p.Hook, "Job", pods)...)
 	}
-	return strings.Join(documents, "\n---\n") + "\n"
+
+	if p.IsChart {
+		return joinDocuments(objects), joinDocuments(declarations)
+	}
+	return "", joinDocuments(append(objects, declarations...))
+}
+
+func joinDocuments(documents []string) string { return strings.Join(documents, "\n---\n") + "\n" }
+
+// EntryService is the Service by which other releases reach the first app, whatever its names.
+const EntryService = "entry"
+
+// FormatPartner returns the documents of the other release. Its call is left out until its target exists.
+func (p Project) FormatPartner(pods Pods, isCalling bool) string {
+	partner := *p.Partner
+	other := Project{Apps: []App{partner, {ID: p.Apps[0].ID, Service: EntryService, Port: 80}}}
+	if isCalling {
+		partner.Calls = []Call{{Name: "back", Target: p.Apps[0].ID}}
+	}
+
+	documents := []string{partner.formatSecret(), other.formatDeployment(partner, pods), other.formatService(partner, pods), partner.formatOffer()}
+	return joinDocuments(append(documents, other.formatDependencies(partner, "Deployment", pods)...))
 }
 
 // Host returns the public host of the app's route.
@@ -184,29 +223,49 @@ func (a App) listPorts() []Port {
 // FormatVersion returns the value of the pods' variable VERSION.
 func (a App) FormatVersion() string { return fmt.Sprint(a.Image, ".", a.Variable) }
 
-func (a App) formatLabels() string {
+// formatSelector returns the labels of an app's selector, as flow members.
+func (p Project) formatSelector(a App, pods Pods) string {
 	labels := fmt.Sprintf("id: app-%d, app: %s", a.ID, a.Selector)
+	if p.IsChart {
+		labels += ", " + pods.ChartLabels
+	}
+	return labels
+}
+
+func (p Project) formatLabels(a App, pods Pods) string {
+	labels := p.formatSelector(a, pods)
 	if a.Track != "" {
 		labels += ", track: " + a.Track
 	}
-	return "{" + labels + "}"
+	return "{" + labels + " }"
 }
 
+func (a App) formatAutoscaler() string {
+	return fmt.Sprintf("{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: %s}, "+
+		"spec: {scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: %[1]s}, maxReplicas: 9}}", a.Name)
+}
+
+// formatSecret renames the key with every second value.
 func (a App) formatSecret() string {
-	return fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: token-%d}, stringData: {token: value-%d}}", a.ID, a.Secret)
+	return fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: token-%d}, stringData: {token-%d: value-%d}}", a.ID, a.Secret%2, a.Secret)
 }
 
-func (a App) formatService() string {
+// listTokenVariables returns the variable that has the app's Secret.
+func (a App) listTokenVariables() []string {
+	return []string{fmt.Sprintf("{name: TOKEN, valueFrom: {secretKeyRef: {name: token-%d, key: token-%d}}}", a.ID, a.Secret%2)}
+}
+
+func (p Project) formatService(a App, pods Pods) string {
 	var ports []string
-	for _, p := range a.listPorts() {
-		target := p.Name
+	for _, port := range a.listPorts() {
+		target := port.Name
 		if a.HasNumericTarget {
-			target = fmt.Sprint(p.ContainerPort)
+			target = fmt.Sprint(port.ContainerPort)
 		}
-		ports = append(ports, fmt.Sprintf("{name: %s, port: %d, targetPort: %s}", p.Name, p.Number, target))
+		ports = append(ports, fmt.Sprintf("{name: %s, port: %d, targetPort: %s}", port.Name, port.Number, target))
 	}
 
-	return fmt.Sprintf("{apiVersion: v1, kind: Service, metadata: {name: %s}, spec: {selector: %s, ports: [%s]}}", a.Service, a.formatLabels(), strings.Join(ports, ", "))
+	return fmt.Sprintf("{apiVersion: v1, kind: Service, metadata: {name: %s}, spec: {selector: %s, ports: [%s]}}", a.Service, p.formatLabels(a, pods), strings.Join(ports, ", "))
 }
 
 func (a App) formatOffer() string {
@@ -235,30 +294,52 @@ func (p Project) formatDeployment(a App, pods Pods) string {
 		strategy = "Recreate"
 	}
 
-	variables := append(p.listVariables(a, pods), fmt.Sprintf("{name: TOKEN, valueFrom: {secretKeyRef: {name: token-%d, key: token}}}", a.ID))
+	replicas := fmt.Sprintf("replicas: %d, ", a.Replicas)
+	if a.HasAutoscaler {
+		replicas = ""
+	}
+
+	if p.IsChart {
+		pods.DrainSeconds = 0 // 'helm create' has no preStop hook
+	}
+	variables := append(p.listVariables(a, pods), a.listTokenVariables()...)
 	container := formatServer(pods, strings.Join(variables, ", "), a.listPorts())
 
-	return fmt.Sprintf("{apiVersion: apps/v1, kind: Deployment, metadata: {name: %s, annotations: {%s}}, spec: {replicas: %d, strategy: {type: %s}, "+
-		"selector: {matchLabels: {id: app-%d, app: %s}}, template: {metadata: {labels: %s}, spec: {containers: [%s], %s}}}}",
-		a.Name, annotations, a.Replicas, strategy, a.ID, a.Selector, a.formatLabels(), container, pods.formatSpec())
+	return fmt.Sprintf("{apiVersion: apps/v1, kind: Deployment, metadata: {name: %s, annotations: {%s}}, spec: {%sstrategy: {type: %s}, "+
+		"selector: {matchLabels: {%s }}, template: {metadata: {labels: %s}, spec: {containers: [%s], %s}}}}",
+		a.Name, annotations, replicas, strategy, p.formatSelector(a, pods), p.formatLabels(a, pods), container, pods.formatSpec())
 }
 
-// formatServer returns a container that has a readiness check and drains.
+// formatServer returns a container that has a readiness check, and drains unless the time for that is zero.
 func formatServer(pods Pods, variables string, ports []Port) string {
 	var declared []string
 	for _, p := range ports {
 		declared = append(declared, fmt.Sprintf("{name: %s, containerPort: %d}", p.Name, p.ContainerPort))
 	}
 
-	return fmt.Sprintf("{name: main, %s, env: [%s], ports: [%s], "+
-		"readinessProbe: {tcpSocket: {port: %s}, periodSeconds: 1}, lifecycle: {preStop: {sleep: {seconds: %d}}}}",
-		pods.formatContainer(), variables, strings.Join(declared, ", "), ports[0].Name, pods.DrainSeconds)
+	lifecycle := ""
+	if pods.DrainSeconds > 0 {
+		lifecycle = fmt.Sprintf(", lifecycle: {preStop: {sleep: {seconds: %d}}}", pods.DrainSeconds)
+	}
+	return fmt.Sprintf("{name: main, %s, env: [%s], ports: [%s], readinessProbe: {tcpSocket: {port: %s}, periodSeconds: 1}%s}",
+		pods.formatContainer(), variables, strings.Join(declared, ", "), ports[0].Name, lifecycle)
 }
 
+// formatHook returns a Job that reads the Secret of the first app, and is told which value to expect.
+// In a chart, it also has the labels of that app's selector.
 func (p Project) formatHook(pods Pods) string {
-	container := fmt.Sprintf("{name: main, %s, env: [%s, {name: ONCE, value: \"true\"}]}", pods.formatContainer(), strings.Join(p.listVariables(*p.Hook, pods), ", "))
+	first := p.Apps[0]
+	variables := slices.Concat(p.listVariables(*p.Hook, pods), first.listTokenVariables())
+	variables = append(variables, `{name: ONCE, value: "true"}`, fmt.Sprintf("{name: WANTED_TOKEN, value: value-%d}", first.Secret))
+	container := fmt.Sprintf("{name: main, %s, env: [%s]}", pods.formatContainer(), strings.Join(variables, ", "))
+
+	labels := ""
+	if p.IsChart {
+		labels = p.formatSelector(first, pods)
+	}
 	return fmt.Sprintf(`{apiVersion: batch/v1, kind: Job, metadata: {name: %s, annotations: {helm.sh/hook: "pre-install,pre-upgrade"}}, `+
-		"spec: {backoffLimit: 0, template: {spec: {restartPolicy: Never, containers: [%s], %s}}}}", p.Hook.Name, container, pods.formatSpec())
+		"spec: {backoffLimit: 0, template: {metadata: {labels: {%s }}, spec: {restartPolicy: Never, containers: [%s], %s}}}}",
+		p.Hook.Name, labels, container, pods.formatSpec())
 }
 
 func (p Project) listVariables(a App, pods Pods) []string {
@@ -277,9 +358,12 @@ func (p Project) listVariables(a App, pods Pods) []string {
 	}
 
 	for _, call := range a.Calls {
-		if target := p.Find(call.Target); !call.IsBound {
+		if target := p.Find(call.Target); !call.IsBound || p.IsChart && a.ID != 0 {
 			add(fmt.Sprint("CALL_", call.Target), fmt.Sprintf("http://%s:%d", target.Service, target.Port))
 		}
+	}
+	if p.callsPartner(a) {
+		add(fmt.Sprint("CALL_", p.Partner.ID), fmt.Sprintf("http://%s:%d", p.Partner.Service, p.Partner.Port))
 	}
 	if i := a.Instance; i.ID != 0 && !i.IsBound {
 		add("CALL_"+i.formatRole(), fmt.Sprintf("http://%s:%d", i.formatName(pods.ClassSuffix), instancePort))
@@ -287,9 +371,19 @@ func (p Project) listVariables(a App, pods Pods) []string {
 	return variables
 }
 
+func (p Project) callsPartner(a App) bool { return p.Partner != nil && a.ID == p.Apps[0].ID }
+
 func (p Project) formatDependencies(a App, kind string, pods Pods) (documents []string) {
-	for _, call := range a.Calls {
-		target := p.Find(call.Target)
+	calls := a.Calls
+	if p.IsChart && kind != "Job" { // as with Helm, a hook that declares nothing precedes all workloads
+		calls = nil
+	}
+	if p.callsPartner(a) {
+		calls = append(slices.Clip(calls), Call{Name: "partner", Target: p.Partner.ID})
+	}
+
+	for _, call := range calls {
+		target := cmp.Or(p.Find(call.Target), p.Partner)
 		port, variables := target.listPorts()[0].Name, ""
 		if call.IsByNumber {
 			port = fmt.Sprint(target.Port)

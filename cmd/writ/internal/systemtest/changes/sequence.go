@@ -53,6 +53,8 @@ type Generator struct {
 	HasRows bool
 	// HasRivals adds the applies that another apply overtakes, and those that Ctrl-C interrupts.
 	HasRivals bool
+	// HasPartners gives some projects a Partner.
+	HasPartners bool
 }
 
 // ListEditKinds returns every name that Commit.Edits can have.
@@ -63,7 +65,9 @@ func (g Generator) ListEditKinds() []string {
 	}
 
 	for _, kind := range allEditKinds {
-		names = append(names, kind.name)
+		if kind.name != editPartnerPort || g.HasPartners {
+			names = append(names, kind.name)
+		}
 	}
 	return names
 }
@@ -76,6 +80,7 @@ type Sequence []Commit
 // Generate returns the sequence of a seed, with a number of commits after the first.
 func (g Generator) Generate(seed uint64, commits int) Sequence {
 	e := &editor{Generator: g, Project: &Project{}, random: rand.New(rand.NewPCG(seed, 0))}
+	e.IsChart = seed/4%2 == 1 // the model chooses its target and its driver by the lower bits
 	e.favorsInstances = e.isLikely(2)
 	e.buildFirstVersion()
 
@@ -92,6 +97,9 @@ func (g Generator) Generate(seed uint64, commits int) Sequence {
 	}
 	return sequence
 }
+
+// partnerID is above the serial numbers.
+const partnerID = 9000
 
 func (e *editor) buildFirstVersion() {
 	e.addApp().Route = "route"
@@ -114,6 +122,14 @@ func (e *editor) buildFirstVersion() {
 		if e.isLikely(8) {
 			e.addCanary(&e.Apps[i])
 		}
+		e.Apps[i].HasAutoscaler = e.isLikely(3)
+	}
+
+	if e.HasPartners && e.isLikely(2) {
+		e.Partner = &App{ID: partnerID, Name: "partner", Selector: "partner", Service: "partner", Replicas: 1, Port: 80, ContainerPort: 8080}
+	}
+	if e.IsChart {
+		e.Apps[0].Instance.IsBound = false // a variable would restart the pods that Helm has started
 	}
 }
 

@@ -252,12 +252,8 @@ func (s *state) releases(from, to *corev1.Pod, listener *corev1.ContainerPort) b
 }
 
 func selects(selector *metav1.LabelSelector, pod *corev1.Pod) bool {
-	for name, value := range selector.MatchLabels {
-		if pod.Labels[name] != value {
-			return false
-		}
-	}
-	return true
+	parsed, err := metav1.LabelSelectorAsSelector(selector)
+	return err == nil && parsed.Matches(labels.Set(pod.Labels))
 }
 
 func hasPeer(peers []networkingv1.NetworkPolicyPeer, pod *corev1.Pod) bool {

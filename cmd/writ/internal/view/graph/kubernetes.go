@@ -13,6 +13,7 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
+	"github.com/writ-dev/writ/render/chartaccess"
 )
 
 // compilation is what a bundle becomes on Kubernetes.
@@ -25,17 +26,17 @@ type compilation struct {
 }
 
 func (c *compilation) isEnforced() bool {
-	return c != nil && c.settings.Dependencies == render.DependenciesEnforce
+	return c != nil && c.settings.IsEnforced()
 }
 
 // ReadKubernetes builds the graph of a release whose target is kube.
 func ReadKubernetes(b *render.Bundle, release string) (*Model, error) {
-	objects, err := admitDocuments(b.Documents)
+	objects, err := admitDocuments(chartaccess.Predict(b).Documents)
 	if err != nil {
 		return nil, err
 	}
 	compiled := apply.Precompile(b, release)
-	m := &Model{kube: &compilation{KubernetesAccess: compiled.ResolveAccess(), settings: *cmp.Or(b.Kubernetes, new(render.Kubernetes)), errors: compiled.Errors}}
+	m := &Model{kube: &compilation{KubernetesAccess: compiled.ResolveAccess(), settings: compiled.Settings, errors: compiled.Errors}}
 	for _, o := range objects {
 		if strings.HasSuffix(o.Kind(), "NetworkPolicy") && !api.NetworkPolicy.Is(o) {
 			m.kube.foreignPolicy = o.Key().String()

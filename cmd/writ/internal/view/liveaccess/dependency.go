@@ -17,7 +17,7 @@ import (
 )
 
 // NoteEnforcement accompanies every list of Dependencies.
-const NoteEnforcement = "on Kubernetes, Dependencies are read from the generated policies; a release without kubernetes.dependencies: enforce has none"
+const NoteEnforcement = "on Kubernetes, Dependencies are read from the generated policies; a release that does not enforce them has none"
 
 // The states of a Use.
 const (

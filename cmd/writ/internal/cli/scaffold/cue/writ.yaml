@@ -8,6 +8,3 @@ environments:
   prod:
     namespace: NAME-prod
     inputs: {replicas: 3}
-# On Kubernetes, declared dependencies become NetworkPolicies.
-kubernetes:
-  dependencies: enforce

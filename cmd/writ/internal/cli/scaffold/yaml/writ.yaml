@@ -15,6 +15,3 @@ units:
         patches:
           - target: {kind: Deployment, name: web}
             patch: [{op: replace, path: /spec/replicas, value: 3}]
-# On Kubernetes, declared dependencies become NetworkPolicies.
-kubernetes:
-  dependencies: enforce

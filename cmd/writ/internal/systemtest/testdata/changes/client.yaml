@@ -1,10 +1,4 @@
-# The client for a cluster without an ingress controller. Its Service selects the first app by
-# a label that no edit changes.
-apiVersion: v1
-kind: Service
-metadata: {name: entry}
-spec: {selector: {id: app-$FIRST_ID}, ports: [{name: http, port: 80, targetPort: $FIRST_PORT}]}
----
+# The client for a cluster without an ingress controller.
 apiVersion: writ.dev/v1alpha1
 kind: Dependency
 metadata: {name: entry}

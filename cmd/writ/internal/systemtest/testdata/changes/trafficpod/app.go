@@ -26,8 +26,12 @@ type app struct {
 }
 
 func runApp(ctx context.Context, namespace string) error {
-	if err := awaitPolicyEngine(ctx); err != nil {
-		return err
+	// A hook connects at once, and only once.
+	isHook := os.Getenv("ONCE") == "true"
+	if !isHook {
+		if err := awaitPolicyEngine(ctx); err != nil {
+			return err
+		}
 	}
 	if os.Getenv("SLOW") == "true" && !sleep(ctx, slowStart) {
 		return ctx.Err()
@@ -35,10 +39,11 @@ func runApp(ctx context.Context, namespace string) error {
 
 	a := &app{namespace: namespace, id: os.Getenv("ID"), providers: readProviders()}
 	isBroken := os.Getenv("BROKEN") == "true"
-	isHook := os.Getenv("ONCE") == "true"
 	switch {
 	case isHook && isBroken:
 		return errors.New("this hook is broken")
+	case isHook && os.Getenv("TOKEN") != os.Getenv("WANTED_TOKEN"):
+		return errors.New("this hook has the Secret of another version")
 	case isHook:
 		return a.callOnce()
 	case isBroken:

@@ -6,10 +6,14 @@ import (
 	"net"
 	"os"
 	"strings"
+	"time"
 )
 
 // rulesFile is a current copy of the policy engine's rules. Only the Kubernetes node mounts it.
 const rulesFile = "/policy-engine/rules"
+
+// maxPolicyWait lets a pod start that no policy selects, as after an install by Helm.
+const maxPolicyWait = 25 * time.Second
 
 // awaitPolicyEngine waits until the policy engine knows this pod's address. Until then the engine
 // refuses the pod's connections, whatever the order of an apply.
@@ -19,7 +23,7 @@ func awaitPolicyEngine(ctx context.Context) error {
 		return err
 	}
 
-	for {
+	for end := time.Now().Add(maxPolicyWait); time.Now().Before(end); {
 		rules, err := os.ReadFile(rulesFile)
 		if errors.Is(err, os.ErrNotExist) {
 			return nil
@@ -32,6 +36,7 @@ func awaitPolicyEngine(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
+	return nil
 }
 
 // isKnown reports whether an address is in an IP set and has a firewall chain. One pass of the

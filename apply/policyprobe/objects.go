@@ -95,6 +95,10 @@ func (p *probe) buildClientPod(serverIP string) *corev1.Pod {
 // buildPod returns a pod that satisfies the restricted Pod Security level.
 func (p *probe) buildPod(name string, command []string) *corev1.Pod {
 	lifetime := p.options.Timeout + deadlineMargin
+	user := new(nobodyID)
+	if p.options.IsOpenShift {
+		user = nil
+	}
 
 	return &corev1.Pod{
 		ObjectMeta: p.buildMetadata(name),
@@ -108,8 +112,8 @@ func (p *probe) buildPod(name string, command []string) *corev1.Pod {
 			EnableServiceLinks:            new(false),
 			SecurityContext: &corev1.PodSecurityContext{
 				RunAsNonRoot:   new(true),
-				RunAsUser:      new(nobodyID),
-				RunAsGroup:     new(nobodyID),
+				RunAsUser:      user,
+				RunAsGroup:     user,
 				SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
 			},
 		},

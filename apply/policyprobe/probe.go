@@ -40,6 +40,8 @@ type Options struct {
 	Namespace string
 	// Image has busybox on its PATH. The default is busybox:1.
 	Image string
+	// IsOpenShift leaves the choice of the pods' user to the cluster.
+	IsOpenShift bool
 	// Labels are added to every object of the probe.
 	Labels map[string]string
 	// Timeout bounds the probe, apart from its cleanup. The default is 2 minutes.
