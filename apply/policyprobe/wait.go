@@ -18,6 +18,8 @@ const (
 	// schedulingTimeout is how long a pod may be unschedulable. The nodes of a new
 	// cluster take some seconds to become ready.
 	schedulingTimeout = 20 * time.Second
+	// schedulerTimeout is how long a scheduler may take to say anything about a pod.
+	schedulerTimeout = 5 * time.Second
 )
 
 // waitForPod polls a pod until it satisfies isDone, or is unlikely ever to.
@@ -84,7 +86,10 @@ func describePod(pod *corev1.Pod, age time.Duration) (state string, isFinal bool
 		return "is unschedulable" + formatDetails(scheduled.Message), age >= schedulingTimeout
 	}
 
-	return "is in phase " + string(pod.Status.Phase), pod.Status.Phase == corev1.PodFailed
+	if pod.Status.Phase == corev1.PodPending && pod.Spec.NodeName == "" && scheduled.Type == "" {
+		return "is not seen by a scheduler", age >= schedulerTimeout
+	}
+	return "is in phase " + string(pod.Status.Phase), pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded
 }
 
 func describeWaiting(waiting *corev1.ContainerStateWaiting) (state string, isFinal bool) {

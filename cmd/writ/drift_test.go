@@ -45,7 +45,7 @@ func TestKubeRevertsAdditions(t *testing.T) {
 		t.Errorf("got record %+v, want a correction", p.Record)
 	}
 	p := sync()
-	if live := string(p.Objects[0].Base.Object.JSON()); p.Record != nil || strings.Contains(live, "DEBUG") || strings.Contains(live, "cpu") || !strings.Contains(live, "restartedAt") {
+	if live := string(p.Objects[len(p.Objects)-1].Base.Object.JSON()); p.Record != nil || strings.Contains(live, "DEBUG") || strings.Contains(live, "cpu") || !strings.Contains(live, "restartedAt") {
 		t.Errorf("after the correction: record %+v, object %s", p.Record, live)
 	}
 }

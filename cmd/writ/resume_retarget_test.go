@@ -74,7 +74,7 @@ func (l *resumeLab) checkAccess(version string) {
 		}
 	}
 
-	worker := `"worker-` + version
+	worker := "worker-" + version
 	if l.target == "kube" {
 		require(api.NetworkPolicy, `"Egress"`, worker, `"app":"cache`)
 		require(api.NetworkPolicy, `"Ingress"`, worker, `"app":"cache`)

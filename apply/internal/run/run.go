@@ -106,11 +106,11 @@ func (r *Run) startProbe(ctx context.Context) (await func()) {
 	switch p := r.plan.Probe; {
 	case p.LacksNodes:
 		outcome <- policyprobe.Result{Reason: "the cluster has no nodes"}
-	case r.options.NoWait:
-		outcome <- policyprobe.Result{Reason: "the apply did not wait"}
+	case r.options.NoWait || r.options.NetworkDelay < 0:
+		outcome <- policyprobe.Result{Reason: "the apply does not wait for the network plugin"}
 	default:
 		go func() {
-			outcome <- policyprobe.Run(ctx, r.client, policyprobe.Options{Namespace: p.Namespace, Image: p.Image, IsOpenShift: p.IsOpenShift})
+			outcome <- policyprobe.Run(ctx, r.client, policyprobe.Options{Namespace: p.Namespace, Image: p.Image, IsOpenShift: p.IsOpenShift, Timeout: time.Minute})
 		}()
 	}
 

@@ -15,6 +15,7 @@ import (
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/client"
+	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/render"
@@ -151,16 +152,26 @@ func (a *adviser) adviseLabels(attempt Attempt, e access.Connection) bool {
 	return true
 }
 
+// isAppliedByWrit reports whether a workload belongs to a release, whose pods need no label for that.
+func (a *adviser) isAppliedByWrit(workload object.Key) bool {
+	if !a.has(workload) {
+		return false
+	}
+
+	owner, _ := diff.OwnersOf(a.Objects[workload]).Of(".spec.selector")
+	return owner.Manager == api.ManagerApply
+}
+
 // offerService suggests an Offer, unless that would not admit the caller or would narrow the Service.
 func (a *adviser) offerService(attempt Attempt, e access.Connection) bool {
 	caller := attempt.FindConsumer()
 	offer, _ := a.FindOffer(e.Service)
-	hasLabels := a.FindPodRelease(caller) != "" || a.isManaged(caller)
+	isWrits := a.FindPodRelease(caller) != "" || a.isManaged(caller) || a.isAppliedByWrit(caller)
 	isManual := offer != nil && offer.Spec.Approval == api.ApprovalManual
 
 	// The labels of a caller that was not read are unknown, and an Offer needs only its name.
 	mayHaveLabels := caller.Name != "" && !a.has(caller) && !a.isGone(caller) && !routerName.MatchString(caller.Name)
-	if !(hasLabels || mayHaveLabels) || isManual || a.routers[caller] || len(a.Outlook.ListBackends(e.Service)) > 1 {
+	if !(isWrits || mayHaveLabels) || isManual || a.routers[caller] || len(a.Outlook.ListBackends(e.Service)) > 1 {
 		return false
 	}
 
