@@ -64,6 +64,7 @@ func (r *trafficRun) fillTemplate(name string, p changes.Project) string {
 	return "---\n" + strings.NewReplacer(
 		"$NAMESPACE", r.namespace,
 		"$FIRST_PORT", cmp.Or(first.PortName, "http"),
+		"$FIRST_NAME", first.Name,
 		"$FIRST_ID", strconv.Itoa(first.ID),
 	).Replace(string(text))
 }

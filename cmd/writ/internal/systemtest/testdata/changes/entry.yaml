@@ -7,4 +7,4 @@ spec: {selector: {id: app-$FIRST_ID}, ports: [{name: http, port: 80, targetPort:
 apiVersion: writ.dev/v1alpha1
 kind: Offer
 metadata: {name: entry}
-spec: {visibility: ["//$NAMESPACE:partner"]}
+spec: {backend: {workload: {kind: Deployment, name: $FIRST_NAME}}}
