@@ -79,14 +79,14 @@ func (r *trafficRun) install(commit changes.Commit) error {
 		r.run(fmt.Sprintf("helm install app %s -n %s", filepath.Join(r.project, "chart"), r.namespace))
 		r.run("kubectl wait deployments --all --for=condition=Available --timeout=3m -n " + r.namespace)
 		r.judge.noteHelm()
-		installed = r.describeChart()
+		installed = r.describeChart(p)
 	}
 
 	if err := r.deploy(commit); err != nil {
 		return err
 	}
-	if installed != "" && r.describeChart() != installed {
-		r.judge.reportf("the adoption has changed\n%s\nto\n%s", installed, r.describeChart())
+	if installed != "" && r.describeChart(p) != installed {
+		r.judge.reportf("the adoption has changed\n%s\nto\n%s", installed, r.describeChart(p))
 	}
 
 	r.applyPartner(p, true)
@@ -94,9 +94,17 @@ func (r *trafficRun) install(commit changes.Commit) error {
 	return nil
 }
 
-// describeChart returns the pods and the generated password of the chart.
-func (r *trafficRun) describeChart() string {
-	return r.run("kubectl get pods -l app.kubernetes.io/instance=app -o name -n "+r.namespace) +
+// describeChart returns the generated password of the chart, and its pods except those that need
+// a binding or the labels that an Offer admits.
+func (r *trafficRun) describeChart(p changes.Project) string {
+	selector := "app.kubernetes.io/instance=app"
+	for i, app := range p.Apps {
+		if app.Instance != (changes.Instance{}) || i == 0 && p.Partner != nil {
+			selector += fmt.Sprint(",id!=app-", app.ID)
+		}
+	}
+
+	return r.run("kubectl get pods -o name -l "+selector+" -n "+r.namespace) +
 		r.run("kubectl get secret password -o jsonpath={.data} -n "+r.namespace)
 }
 
