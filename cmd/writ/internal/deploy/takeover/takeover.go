@@ -54,7 +54,7 @@ type takeover struct {
 
 // Run takes a release over. Helm no longer lists it afterwards.
 func Run(ctx context.Context, connector deploy.Connector, o Options) (err error) {
-	t := &takeover{Options: o, writer: writer{ui: connector.UI}}
+	t := &takeover{Options: o, ui: connector.UI}
 	if t.cluster, err = connector.ConnectToNamespace(ctx, &t.Namespace); err != nil {
 		return err
 	}
