@@ -61,7 +61,7 @@ var layers = []group{
 		converge secret internal/manifest internal/cutoff internal/display internal/facts internal/holding internal/hook
 		internal/lower internal/need internal/promoperator internal/protect internal/risk internal/order internal/webhook internal/workload`)},
 	// The stages of an apply. Each sees the results of those before it, and only the last one writes.
-	{name: "records", folders: listFolders("apply/internal", "canary canaryplan custody record request wait warning") + " apply/git apply/policyprobe", mayImport: rules},
+	{name: "records", folders: listFolders("apply/internal", "canary canaryplan custody record request wait warning") + " apply/git internal/policyprobe", mayImport: rules},
 	{name: "plan", folders: "apply/internal/plan", mayImport: rules + "records"},
 	{name: "state", folders: listFolders("apply/internal", "state history transact usage"), mayImport: rules + "records plan"},
 	{name: "desired", folders: "apply/internal/desired", mayImport: rules + "records plan state"},

@@ -13,9 +13,9 @@ import (
 	"github.com/writ-dev/writ/apply/internal/canary"
 	"github.com/writ-dev/writ/apply/internal/journal"
 	"github.com/writ-dev/writ/apply/internal/plan"
-	"github.com/writ-dev/writ/apply/policyprobe"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/internal/policyprobe"
 )
 
 // Options configure a [Run]. Package apply documents them and sets their defaults.

@@ -3,9 +3,9 @@ package contextup
 import (
 	"context"
 
-	"github.com/writ-dev/writ/apply/policyprobe"
 	"github.com/writ-dev/writ/cmd/writ/internal/base/terminal"
 	"github.com/writ-dev/writ/cmd/writ/internal/dev/isolate"
+	"github.com/writ-dev/writ/internal/policyprobe"
 )
 
 // reportEnforcement says whether undeclared connections can be refused. Writ's own cluster
