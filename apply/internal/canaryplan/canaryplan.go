@@ -16,7 +16,6 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
-	"github.com/writ-dev/writ/render/annotation"
 )
 
 // Code is the code of the diagnostics about canaries.
@@ -127,11 +126,6 @@ func (in Input) findChange(k object.Key) (Change, bool) {
 		return Change{}, false
 	}
 	return in.Changes[i], true
-}
-
-func (c Change) readWave() int {
-	wave, _ := annotation.ParseWave(c.Document) // The planner has reported an invalid wave.
-	return wave
 }
 
 // mayWidenAccessOf reports whether c updates an access rule that a workload's new pods may

@@ -15,7 +15,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"sigs.k8s.io/yaml"
 
 	"github.com/writ-dev/writ/apply/secret"
@@ -60,7 +60,7 @@ func newError(hint, format string, args ...any) error {
 
 // readRelease returns the last revision of a Helm release.
 func readRelease(ctx context.Context, c api.Client, namespace, name string) (*release, error) {
-	if len(validation.IsValidLabelValue(name)) > 0 {
+	if len(content.IsLabelValue(name)) > 0 {
 		return nil, terminal.Usagef("%q is not the name of a Helm release", name)
 	}
 
