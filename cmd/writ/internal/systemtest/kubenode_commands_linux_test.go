@@ -65,6 +65,7 @@ var kubernetesCommands = []commandCase{
 	{"recommend", true, `Prometheus`},
 	{"schema --from-cluster", false, "saved +the CRDs of"},
 	{"run absent -n commands", true, `(?i)workflow.*absent`},
+	{"takeover absent -n commands", true, `has no Helm release absent`},
 	{"rollback commands -n commands --yes", true, `pass --target kube`},
 	{"delete commands -n commands --yes", true, `pass --target kube`},
 	{"offer approve web commands/Deployment/tool", true, `is Kubernetes.*writ.dev/approved`},
