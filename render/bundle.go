@@ -59,7 +59,7 @@ type Bundle struct {
 	SecretValues []string
 	// Warnings name dropped and unused values.
 	Warnings diag.List
-	// DescribesRelease is that of the project. Without it, another tool may deploy the documents.
+	// DescribesRelease is copied from the project. Without it, another tool may deploy the documents.
 	DescribesRelease bool
 	// Kubernetes has the project's settings for that target, or is nil.
 	Kubernetes *Kubernetes

@@ -206,7 +206,7 @@ func (w walk) keepValue(at string, v *lang.Value, other, live lang.Value) {
 		w.kept[generated.get()] = present
 		generated.set(present)
 	default:
-		w.problems = append(w.problems, describeVariation(w.document, at, "the chart generates a part of this value anew each time, and the rest of it has changed"))
+		w.problems = append(w.problems, describeVariation(w.document, at, "the chart generates a part of this value in each rendering, and the rest of it has changed"))
 	}
 }
 

@@ -108,7 +108,7 @@ func FindUndeclared(p *render.Project, environment string, documents []render.Do
 	return describeAll(mention.FindForgotten(documents, enforces(p, environment)))
 }
 
-// ListAddresses returns all addresses among documents that lack a Dependency, whoever deploys them.
+// ListAddresses returns all addresses among documents that lack a Dependency, even if nothing enforces Dependencies.
 func ListAddresses(documents []render.Document) []Undeclared {
 	return describeAll(slices.DeleteFunc(mention.FindUndeclared(documents), func(u mention.Undeclared) bool { return u.Named != nil }))
 }

@@ -30,8 +30,7 @@ type Stage struct {
 
 // Extension is the part of an update that the new pods need. See apply.Extension.
 type Extension struct {
-	Key object.Key
-
+	Key        object.Key
 	AddsAccess bool
 }
 
@@ -50,7 +49,6 @@ func PlanStage(ctx context.Context, in Input, due []Canary, commit Commit) (s St
 
 	for _, change := range in.Changes {
 		isCreated := slices.Contains(s.Created, change.Key)
-
 		for i := range s.Canaries {
 			if change.mayWidenAccessOf(s.Canaries[i].Key) {
 				s.Extensions = append(s.Extensions, Extension{Key: change.Key, AddsAccess: true})

@@ -44,7 +44,6 @@ func warnOfUntestedChanges(in Input, d Deployment, hasCanary bool) (warnings []s
 		case !hasCanary && isRead && !c.IsLiveConfig:
 			format = "%s reaches %s without a canary; rename it with each change, as the library's config does"
 		case !hasCanary, c.mayWidenAccessOf(d.Key):
-
 		case isRead && c.IsLiveConfig:
 			format = "%s changes only after the canary of %s; apply the two changes one after the other"
 		case isRead, c.Action == Update && givesAccessTo(c.Document, d.Key) && slices.ContainsFunc(c.Paths, isInSpec):

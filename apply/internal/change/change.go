@@ -36,7 +36,6 @@ type Options struct {
 	Mover                           Mover
 	// Kept and Orphaned are objects that the bundle lacks and that are not deleted.
 	Kept, Orphaned []object.Key
-
 	// By names the user who applies.
 	By string
 	// Undoes is the plan whose failure caused a rollback, or nil.

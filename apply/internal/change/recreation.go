@@ -2,6 +2,7 @@ package change
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -25,7 +26,7 @@ const replicasField = ".spec.replicas"
 // findRecreation returns what a missing workload inherits, or nil: from itself if an interrupted
 // apply has deleted it, and otherwise from the workload that it replaces.
 func (p *drafter) findRecreation(ctx context.Context, it *Item) (*api.Recreation, error) {
-	if !it.Live.IsZero() || !api.Deployment.Is(it.Document) && !api.StatefulSet.Is(it.Document) {
+	if !it.Live.IsZero() || !hasReplicas(it.Document) {
 		return nil, nil
 	}
 
@@ -50,36 +51,55 @@ func (p *drafter) findRecreation(ctx context.Context, it *Item) (*api.Recreation
 // findPredecessor returns the pruned workload that a new one most likely replaces, or the zero Object.
 // Documents do not declare renames. An autoscaler corrects a wrong guess, so it needs no evidence.
 func (p *drafter) findPredecessor(it *Item, isAutoscaled bool) (found object.Object) {
-	listImages := func(o object.Object) []string {
-		return reference.Node{Value: o.Tree()}.Texts("spec.template.spec.containers.image")
-	}
-	next, _ := api.PodTemplate(it.Document)
-
-	best := []int{0, 0, 0}
+	var best resemblance
 	for _, entry := range p.Record.Spec.Inventory {
 		k := record.ItemKey(entry)
 		live := p.Cluster.Recall(k)
-		if p.Written[k] || live.IsZero() || k.Namespace != it.Key.Namespace || !api.Deployment.Is(live) && !api.StatefulSet.Is(live) || lower.IsOfInstance(live) {
+		if p.Written[k] || k.Namespace != it.Key.Namespace || !hasReplicas(live) || lower.IsOfInstance(live) {
 			continue
 		}
 
-		old, _ := api.PodTemplate(live)
-		_, replicas := workload.ReadPods(live)
-		score := []int{0, 0, int(replicas)}
-		if slices.Equal(listImages(live), listImages(it.Document)) {
-			score[0] = 1
-		}
-		for name, value := range old.Labels {
-			if next.Labels[name] == value {
-				score[1]++
-			}
-		}
-
-		if (isAutoscaled || score[0] > 0 && !setsReplicas(p.Record.Previous[k])) && slices.Compare(score, best) > 0 {
-			found, best = live, score
+		r := measureResemblance(live, it.Document)
+		isEvident := r.hasSameImages && !setsReplicas(p.Record.Previous[k])
+		if (isAutoscaled || isEvident) && r.exceeds(best) {
+			found, best = live, r
 		}
 	}
 	return found
+}
+
+func hasReplicas(o object.Object) bool {
+	return !o.IsZero() && (api.Deployment.Is(o) || api.StatefulSet.Is(o))
+}
+
+// resemblance ranks the possible predecessors of a workload, by its fields in their order.
+type resemblance struct {
+	hasSameImages          bool
+	sharedLabels, replicas int
+}
+
+func measureResemblance(live, doc object.Object) resemblance {
+	listImages := func(o object.Object) []string {
+		return reference.Node{Value: o.Tree()}.Texts("spec.template.spec.containers.image")
+	}
+	_, replicas := workload.ReadPods(live)
+	r := resemblance{hasSameImages: slices.Equal(listImages(live), listImages(doc)), replicas: int(replicas)}
+
+	old, _ := api.PodTemplate(live)
+	next, _ := api.PodTemplate(doc)
+	for name, value := range old.Labels {
+		if next.Labels[name] == value {
+			r.sharedLabels++
+		}
+	}
+	return r
+}
+
+func (r resemblance) exceeds(other resemblance) bool {
+	if r.hasSameImages != other.hasSameImages {
+		return r.hasSameImages
+	}
+	return cmp.Or(r.sharedLabels-other.sharedLabels, r.replicas-other.replicas) > 0
 }
 
 func setsReplicas(doc object.Object) bool {

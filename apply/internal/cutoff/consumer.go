@@ -17,7 +17,6 @@ import (
 func (f *finder) checkDependencies() {
 	for _, d := range f.Before.Declared {
 		consumer := d.FindConsumer()
-
 		if d.Admitted || f.IsOwn(d.Source) || !f.IsOwn(d.Backend) || f.After.Objects[consumer].IsZero() {
 			continue
 		}

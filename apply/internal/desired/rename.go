@@ -67,7 +67,6 @@ func (p *builder) inheritRecord(ctx context.Context) error {
 	if !slices.Contains(r.Spec.RenamedFrom, old.Identify()) {
 		r.Spec.RenamedFrom = slices.DeleteFunc(slices.Clone(old.Spec.RenamedFrom), func(former api.FormerRelease) bool { return former.Name == p.Release })
 		r.Spec.RenamedFrom = append(r.Spec.RenamedFrom, old.Identify())
-
 	}
 
 	if r.Spec.Revision > 0 {

@@ -33,8 +33,12 @@ while [ $passed -lt $rounds ] && [ $(date +%s) -lt $end ]; do
   for address; do nc -w 1 ${address%:*} ${address#*:} -e true || passed=0; done
 done`
 
-// blindRounds is how long a Job waits if it is unknown which of its chart's Services it calls.
-const probedRounds, blindRounds = 2, 10
+const (
+	// probedRounds is how often in a row each address must accept a connection.
+	probedRounds = 2
+	// blindRounds is how long a Job waits if it is unknown which of its chart's Services it calls.
+	blindRounds = 10
+)
 
 // holdJobs makes the pods that run once wait until their declared connections work.
 func holdJobs(x *workloadIndex, edges []edge) {
@@ -42,29 +46,40 @@ func holdJobs(x *workloadIndex, edges []edge) {
 		return
 	}
 
-	addresses := map[object.Key][]string{}
+	addresses := map[object.Key][]string{} // has a key for each consumer of a Service
 	for _, e := range edges {
-		i := slices.IndexFunc(e.Ports, func(p corev1.ServicePort) bool { return p.Port != 0 && p.Protocol != corev1.ProtocolUDP })
-		if e.Service == nil || cloudIdentities[e.Key.Namespace+"/"+e.Key.Name].Ports != nil {
-			continue
-		}
-
-		consumer := access.ConsumerKey(e.Dependency)
-		addresses[consumer] = append(addresses[consumer], "")
-		if i >= 0 && e.Annotations[api.AnnotationImplied] != api.ImpliedByChart {
-			addresses[consumer] = append(addresses[consumer], fmt.Sprintf("%s.%s.svc:%d", e.Key.Name, e.Key.Namespace, e.Ports[i].Port))
+		if e.Service != nil && cloudIdentities[e.Key.Namespace+"/"+e.Key.Name].Ports == nil {
+			consumer := access.ConsumerKey(e.Dependency)
+			addresses[consumer] = append(addresses[consumer], listProbedAddress(e)...)
 		}
 	}
 
 	for _, w := range x.list() {
-		isWindows := w.spec.OS != nil && w.spec.OS.Name == corev1.Windows || w.spec.NodeSelector[corev1.LabelOSStable] == string(corev1.Windows)
-		if len(addresses[w.key]) == 0 || w.isLongRunning() || w.spec.HostNetwork || isWindows || len(w.spec.Containers) == 0 {
-			continue
+		if probed, isConsumer := addresses[w.key]; isConsumer && w.needsHold() {
+			slices.Sort(probed)
+			x.addHold(w, slices.Compact(probed))
 		}
-
-		slices.Sort(addresses[w.key])
-		x.addHold(w, slices.Compact(addresses[w.key])[1:])
 	}
+}
+
+// listProbedAddress returns one TCP address of a Dependency, or none if its consumer may never call it.
+func listProbedAddress(e edge) []string {
+	i := slices.IndexFunc(e.Ports, func(p corev1.ServicePort) bool { return p.Port != 0 && p.Protocol != corev1.ProtocolUDP })
+	if i < 0 || e.Annotations[api.AnnotationImplied] == api.ImpliedByChart {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s.%s.svc:%d", e.Key.Name, e.Key.Namespace, e.Ports[i].Port)}
+}
+
+// needsHold reports whether the pods of w run once, are subject to policies, and can run BusyBox.
+func (w workload) needsHold() bool {
+	if w.isLongRunning() || w.spec.HostNetwork || len(w.spec.Containers) == 0 {
+		return false
+	}
+	if w.spec.OS != nil {
+		return w.spec.OS.Name != corev1.Windows
+	}
+	return w.spec.NodeSelector[corev1.LabelOSStable] != string(corev1.Windows)
 }
 
 func (x *workloadIndex) addHold(w workload, addresses []string) {

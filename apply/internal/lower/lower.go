@@ -24,7 +24,6 @@ import (
 )
 
 const (
-
 	// AnnotationConsumer is the "namespace/Kind/name" of the workload that needs a
 	// generated object.
 	AnnotationConsumer = "writ.dev/consumer"

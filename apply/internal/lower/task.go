@@ -9,7 +9,7 @@ import (
 
 // BuildTaskAccess returns what gives a one-off Job the access of a workload without its labels:
 // the labels by which providers admit it, and a copy of each policy that lets the workload out.
-// policies are those of the workload's namespace.
+// policies come from the workload's namespace.
 func BuildTaskAccess(workload object.Object, job string, policies []object.Object) (identity labels.Set, copies []object.Object, _ error) {
 	identity = keepIdentity(listPodLabels(workload))
 	for _, policy := range policies {

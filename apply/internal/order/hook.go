@@ -48,7 +48,6 @@ func isPrerequisite(doc object.Object) bool {
 type preparer struct {
 	*graph
 	isVisited map[*node]bool
-
 	providers []object.Key
 }
 

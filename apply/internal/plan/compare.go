@@ -99,7 +99,6 @@ func compareObjects(saved, next ObjectPlan, hasDocuments bool) (path string, isS
 func listComparable(o ObjectPlan) []FieldChange {
 	kind, isBuiltIn := api.Lookup(o.Key.Group, o.Key.Kind)
 	return slices.DeleteFunc(slices.Clone(o.Changes), func(c FieldChange) bool {
-
 		if o.Action != Replace || !isBuiltIn || !allocated.MatchString(c.Path) {
 			return false
 		}

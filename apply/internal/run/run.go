@@ -15,7 +15,6 @@ import (
 	"github.com/writ-dev/writ/apply/internal/plan"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
-	"github.com/writ-dev/writ/internal/policyprobe"
 )
 
 // Options configure a [Run]. Package apply documents them and sets their defaults.
@@ -98,30 +97,6 @@ func (r *Run) Finish(ctx context.Context) *Result {
 	r.result.Status = Succeeded
 	r.report(ctx)
 	return r.result
-}
-
-// startProbe tests the network plugin beside the remaining steps. The returned function adds the outcome to the result.
-func (r *Run) startProbe(ctx context.Context) (await func()) {
-	outcome := make(chan policyprobe.Result, 1)
-	switch p := r.plan.Probe; {
-	case p.LacksNodes:
-		outcome <- policyprobe.Result{Reason: "the cluster has no nodes"}
-	case r.options.NoWait || r.options.NetworkDelay < 0:
-		outcome <- policyprobe.Result{Reason: "the apply does not wait for the network plugin"}
-	default:
-		go func() {
-			outcome <- policyprobe.Run(ctx, r.client, policyprobe.Options{Namespace: p.Namespace, Image: p.Image, IsOpenShift: p.IsOpenShift, Timeout: time.Minute})
-		}()
-	}
-
-	return func() {
-		switch result := <-outcome; result.Verdict {
-		case policyprobe.NotEnforced:
-			r.result.Warnings.Add("the pods are NOT isolated, because the network plugin does not enforce NetworkPolicies: " + result.Reason)
-		case policyprobe.Unknown:
-			r.result.Warnings.Add("isolation is unverified: " + result.Reason)
-		}
-	}
 }
 
 // execute runs the steps before end, and stops at the first that does not pass.

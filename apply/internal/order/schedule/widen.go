@@ -68,7 +68,6 @@ func (e widening) buildDocument(live, planned object.Object, target plan.Target)
 		return planned, nil
 	case api.Service.Is(live):
 		return e.widenService(live, planned, target)
-
 	case api.Secret.Is(live):
 		return e.addKeys(live, planned)
 	case api.MonitorKind.Is(live):

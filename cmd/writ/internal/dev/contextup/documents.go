@@ -131,7 +131,6 @@ func completeSettings(b *render.Bundle) *render.Kubernetes {
 	}
 
 	settings := *cmp.Or(b.Kubernetes, new(render.Kubernetes))
-
 	settings.Hosts = cmp.Or(settings.Hosts, render.HostsAnyAddress)
 	return &settings
 }

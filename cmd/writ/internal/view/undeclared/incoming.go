@@ -142,7 +142,7 @@ func (a *adviser) adviseLabels(attempt Attempt, e access.Connection) bool {
 		return false
 	}
 
-	advice := fmt.Sprintf("Offer %s/%s is visible to %s, but admits only pods with Writ's labels; set kubernetes.dependencies to provision or enforce in the caller's project and apply it",
+	advice := fmt.Sprintf("Offer %s/%s is visible to %s, but its policy does not select those pods; set kubernetes.dependencies to provision or enforce in the caller's project and apply it",
 		e.Service.Namespace, e.Service.Name, nameWorkload(caller))
 	if !slices.Contains(offer.Spec.Visibility, "//"+caller.Namespace+":"+caller.Name) {
 		a.report.note("%s, or use the entry of kubernetes.callers", advice)
