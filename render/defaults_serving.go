@@ -128,6 +128,9 @@ func addDrain(pod *corev1.PodSpec, containers []reference.Node) {
 	}
 
 	seconds := min(drainSeconds, grace/2)
+	if grace == 1 {
+		seconds = 1 // after a preStop hook, a node always leaves 2 seconds for shutting down
+	}
 	for _, c := range containers {
 		if seconds > 0 && !c.Has("lifecycle.preStop") {
 			sleep := map[string]any{"seconds": json.Number(strconv.FormatInt(seconds, 10))}

@@ -91,7 +91,7 @@ func TestServedWorkloadsGetDefaults(t *testing.T) {
 		"UDP":            {app("ports: {dns: {port: 53, protocol: 'UDP'}}"), drain, "null"},
 		"http first":     {app("ports+: {admin: {port: 81}}"), drain, ready},
 		"short grace":    {app("gracePeriod: 4"), `{"preStop":{"sleep":{"seconds":2}}}`, ready},
-		"shortest grace": {app("gracePeriod: 1"), "null", ready},
+		"shortest grace": {app("gracePeriod: 1"), `{"preStop":{"sleep":{"seconds":1}}}`, ready},
 		"own preStop":    {app("container: {lifecycle: {preStop: {exec: {command: ['quit']}}}}"), `{"preStop":{"exec":{"command":["quit"]}}}`, ready},
 		"own postStart":  {app("container: {lifecycle: {postStart: {sleep: {seconds: 1}}}}"), `{"postStart":{"sleep":{"seconds":1}},"preStop":{"sleep":{"seconds":5}}}`, ready},
 		"own readiness":  {app("probes: {http: {}}"), drain, `{"httpGet":{"path":"/","port":"http"}}`},
