@@ -255,7 +255,7 @@ func (p *Plan) refuseConflicts() error {
 	var list diag.List
 	for _, c := range p.Conflicts {
 		live, wanted := c.FormatValues()
-		outcome := " to take it over, or leave it out of the documents"
+		outcome := " to take it over; to keep the live value, put it in the documents, or leave the field out"
 		if c.Wanted == nil {
 			outcome = " to remove it, or make the same change in the documents"
 		}

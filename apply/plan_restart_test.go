@@ -227,6 +227,9 @@ func TestRollbackGivesPodsTheValuesOfTheirVersion(t *testing.T) {
 		if got := w.readToken(); got != want || strings.Contains(fmt.Sprint(p.Warnings), "will not start") {
 			t.Errorf("revision %d has the token %q and the warnings %q, want %q", i+1, got, p.Warnings, want)
 		}
+		if warnings := fmt.Sprint(p.Warnings); strings.Contains(warnings, "keeps its current values: ") {
+			t.Errorf("the warnings deny that the pods get their former values: %s", warnings)
+		}
 	}
 }
 
@@ -240,6 +243,12 @@ func TestCopiesExpireWithTheHistory(t *testing.T) {
 	w.check(err)
 	if got := len(secrets.Items); got != 11 {
 		t.Errorf("got %d Secrets, want the original and a copy for each of 10 revisions", got)
+	}
+
+	var out strings.Builder
+	w.check(w.plan(bundleTokenReaders(t, "last")).Print(&out, false))
+	if summary, _, _ := strings.Cut(out.String(), "\n"); strings.Contains(summary, "kept") {
+		t.Errorf("the summary counts copies that the plan does not list: %s", summary)
 	}
 }
 
@@ -320,5 +329,28 @@ func TestExportRestartsReaders(t *testing.T) {
 
 	if _, warnings := export("first", ""); !strings.Contains(fmt.Sprint(warnings), "--seed-file") {
 		t.Errorf("without a seed, the warnings are %q", warnings)
+	}
+}
+
+func TestEditThatNoPodSeesIsReported(t *testing.T) {
+	w := newWorld(t)
+	release := func(color string) *render.Bundle {
+		return bundle(t, configMap("settings", "color", color), deployment("web", "web:1", readsSettings))
+	}
+	w.apply(release("blue"))
+	w.apply(release("red"))
+
+	w.change(w.with("ann", "kubectl-edit"), api.ConfigMap.Key("default", "settings"), func(tree map[string]any) {
+		tree["data"] = map[string]any{"color": "pink"}
+	})
+	const want = "the edit of ConfigMap default/settings does not reach Deployment.apps default/web"
+	if p := w.plan(release("red")); !strings.Contains(fmt.Sprint(p.Warnings), want) {
+		t.Errorf("got the warnings %q, want %q", p.Warnings, want)
+	}
+
+	p := w.plan(release("pink"))
+	expectRestarts(t, p, "web")
+	if len(p.Warnings) > 0 {
+		t.Errorf("the committed edit has the warnings %q", p.Warnings)
 	}
 }

@@ -233,7 +233,7 @@ func isJobComplete(o object.Object) bool {
 	})
 }
 
-// count formats "2 of 3 pods ready".
+// count formats "2 of 3 pods ready". Surplus pods are about to stop.
 func count(n, of int32, what string) string {
-	return fmt.Sprintf("%d of %d pods %s", n, of, what)
+	return fmt.Sprintf("%d of %d pods %s", min(n, of), of, what)
 }

@@ -81,6 +81,7 @@ func TestOf(t *testing.T) {
 		{"claim that fails to grow", growingClaimWith(`"conditions":[{"type":"ControllerResizeError","status":"True","message":"disk full"}]`), nil, Stuck, "disk full"},
 		{"deployment rolling", deploymentWith(`"replicas":2`, `"observedGeneration":2,"replicas":3,"updatedReplicas":1,"availableReplicas":2`), nil, Moving, "1 of 2 pods of the new version exist"},
 		{"deployment with old pods", deploymentWith(`"replicas":2`, `"observedGeneration":2,"replicas":3,"updatedReplicas":2,"availableReplicas":3`), nil, Moving, "1 pods of the old version"},
+		{"deployment scaled down", deploymentWith(`"replicas":2`, `"observedGeneration":2,"replicas":3,"updatedReplicas":3,"availableReplicas":3`), nil, Done, "2 of 2 pods ready"},
 		{"deployment not ready", deploymentWith(`"replicas":2`, `"observedGeneration":2,"replicas":2,"updatedReplicas":2,"availableReplicas":1`), nil, Moving, "1 of 2 pods ready"},
 		{"deployment done", deploymentWith(`"replicas":2`, `"observedGeneration":2,"replicas":2,"updatedReplicas":2,"availableReplicas":2`), nil, Done, "2 of 2"},
 		{"deployment of none", deploymentWith(`"replicas":0`, `"observedGeneration":2`), nil, Done, "0 of 0"},

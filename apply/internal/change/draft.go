@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/writ-dev/writ/apply/internal/desired"
+	"github.com/writ-dev/writ/apply/internal/hook"
 	"github.com/writ-dev/writ/apply/internal/manifest"
 	"github.com/writ-dev/writ/apply/internal/plan"
 	"github.com/writ-dev/writ/apply/internal/record"
@@ -21,6 +22,7 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/ownership"
 	"github.com/writ-dev/writ/lang/diag"
+	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/annotation"
 )
 
@@ -138,6 +140,7 @@ func (p *drafter) checkDocument(ctx context.Context, it *Item) (code, message, h
 		return "APPLY002", "belongs to release " + p.Record.FindHiddenAdopter(it.Live), "remove it from this release; --adopt takes it back"
 	case it.Live.Meta().DeletionTimestamp != "":
 		return CodeBeingDeleted, "is being deleted", "plan again when it is gone"
+	case hook.IsLeftBehind(it.Live, it.Document) && p.Record.Spec.Revision > 0:
 	case !p.Record.Holds(it.Live) && !p.Adopt && !it.moved && !p.DescribeForHooks().HasRun(it.Live):
 		message, hint = p.describeCollision(it.Live)
 		return "APPLY004", message, hint
@@ -165,6 +168,18 @@ func (p *drafter) findPrevious(ctx context.Context, it *Item) error {
 	return err
 }
 
+// warnOfKeptSecret says what a rollback does with a Secret, whose values the history lacks.
+func (p *drafter) warnOfKeptSecret(it *Item) {
+	isCopy := func(d render.Document) bool { return manifest.IsCopyOf(d.Object.Key(), it.Key) }
+	switch {
+	case manifest.IsValuesCopy(it.Document):
+	case slices.ContainsFunc(p.Bundle.Documents, isCopy):
+		p.Warnings.Add(fmt.Sprintf("%s keeps its current values, but the restored pods read a copy with their former values", it.Key))
+	default:
+		p.Warnings.Add(fmt.Sprintf("%s keeps its current values: history does not store Secret values", it.Key))
+	}
+}
+
 // decideAction chooses what to send. The dry run may still turn an update into
 // no change or into a replacement.
 func (p *drafter) decideAction(ctx context.Context, it *Item) (err error) {
@@ -175,9 +190,7 @@ func (p *drafter) decideAction(ctx context.Context, it *Item) (err error) {
 		if err := p.compareDocument(it); err != nil {
 			return err
 		}
-		if !manifest.IsValuesCopy(it.Document) {
-			p.Warnings.Add(fmt.Sprintf("%s keeps its current values: history does not store Secret values", it.Key))
-		}
+		p.warnOfKeptSecret(it)
 	}
 	if err := p.markTransientConsumer(it); err != nil {
 		return err

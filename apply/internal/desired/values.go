@@ -110,17 +110,11 @@ func (v *versioner) updateDocument(ctx context.Context, doc object.Object) (obje
 // findCurrentName returns the copy of a source that a workload reads, or else the source if it reads that.
 func findCurrentName(workload object.Object, source object.Key) (name string) {
 	for _, r := range reference.ListDataSources(workload) {
-		if r.Target.Kind == source.Kind && (r.Target.Name == source.Name && name == "" || isCopyOf(r.Target, source)) {
+		if r.Target.Kind == source.Kind && (r.Target.Name == source.Name && name == "" || manifest.IsCopyOf(r.Target, source)) {
 			name = r.Target.Name
 		}
 	}
 	return name
-}
-
-func isCopyOf(k, source object.Key) bool {
-	isCopy := k.Name != source.Name
-	k.Name = manifest.FindCopiedName(k.Name)
-	return isCopy && k == source
 }
 
 // chooseName returns the object from which a workload gets the values that it reads of a source.
@@ -139,7 +133,7 @@ func (v *versioner) chooseName(ctx context.Context, source object.Key, reference
 
 	candidates := []string{current, source.Name}
 	for _, k := range slices.SortedFunc(maps.Keys(v.Record.UIDs), manifest.CompareKeys) {
-		if isCopyOf(k, source) {
+		if manifest.IsCopyOf(k, source) {
 			candidates = append(candidates, k.Name)
 		}
 	}

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 )
 
 // Run identifies one execution of the hooks of a phase. The objects of these hooks carry it
@@ -66,6 +68,24 @@ func (r Run) annotateAt(o object.Object, path ...string) (object.Object, error) 
 // BelongsTo reports whether a release created a live object, which may be zero, as a hook.
 func BelongsTo(live object.Object, namespace, release string) bool {
 	return hasRunOf(live, namespace, release) && !isJobPod(live)
+}
+
+// IsLeftBehind reports whether live is what another tool has left of its last run of the hook doc.
+// That tool would delete it before the next run too.
+func IsLeftBehind(live, doc object.Object) bool {
+	former, _ := Parse(live) // an invalid one is no hook
+	next, _ := Parse(doc)
+	if !former.Runs() || !next.Runs() || live.Meta().Annotations[api.AnnotationHookRun] != "" {
+		return false
+	}
+
+	const instance = "app.kubernetes.io/instance"
+	if live.Meta().Labels[instance] != doc.Meta().Labels[instance] {
+		return false
+	}
+
+	status := reference.Node{Value: live.Tree()}.Get("status")
+	return !status.Has("active") && status.Text("phase") != string(corev1.PodRunning)
 }
 
 // hasRunOf is like BelongsTo, but also holds for the pods of a hook's Job.

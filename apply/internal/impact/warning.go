@@ -11,10 +11,12 @@ import (
 	"github.com/writ-dev/writ/apply/internal/display"
 	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/manifest"
+	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/plan"
 	"github.com/writ-dev/writ/apply/internal/warning"
 	"github.com/writ-dev/writ/apply/internal/workload"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/diff"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/ownership"
 	"github.com/writ-dev/writ/cluster/reference"
@@ -33,6 +35,7 @@ func (p *assessor) predictProblems(ctx context.Context) error {
 		}
 	}
 	p.warnOfStaleReaders()
+	p.warnOfUnseenEdits()
 	p.warnAboutPredecessors()
 
 	var namespaces []string
@@ -108,6 +111,23 @@ func readsEnvironment(workload object.Object, k object.Key) bool {
 		return false // saves decoding it
 	}
 	return slices.ContainsFunc(reference.List(workload, reference.Environment), func(r reference.Reference) bool { return r.Target == k })
+}
+
+// warnOfUnseenEdits names the workloads that go on reading a copy of an edited ConfigMap.
+func (p *assessor) warnOfUnseenEdits() {
+	for _, d := range p.Drift {
+		if d.Class != plan.Edited || !manifest.HasKind(d.Key, api.ConfigMap) || !diff.Contains(".data", d.Path) {
+			continue
+		}
+
+		readsCopy := func(r reference.Reference) bool { return manifest.IsCopyOf(r.Target, d.Key) }
+		for _, it := range p.Items {
+			if !it.ReplacesPods() && order.IsLongRunning(it.Live) && slices.ContainsFunc(reference.ListDataSources(it.Live), readsCopy) {
+				p.result.Warnings.Add(fmt.Sprintf(
+					"the edit of %s does not reach %s, which reads a copy; make the change in the documents, and apply", d.Key, it.Key))
+			}
+		}
+	}
 }
 
 // warnAboutPredecessors says, for each tool whose objects the plan adopts, how to

@@ -31,6 +31,13 @@ func NameValuesCopy(source, version string) string {
 // FindCopiedName returns the name of the object that a copy was made from. It returns any other name as it is.
 func FindCopiedName(name string) string { return copySuffix.ReplaceAllString(name, "") }
 
+// IsCopyOf reports whether k has the name of a copy of source.
+func IsCopyOf(k, source object.Key) bool {
+	isCopy := k.Name != source.Name
+	k.Name = FindCopiedName(k.Name)
+	return isCopy && k == source
+}
+
 // DiffersOnlyInCopies reports whether two JSON values would be equal if they named no copies.
 func DiffersOnlyInCopies(a, b any) bool {
 	first, _ := json.Marshal(a) // they were decoded from JSON

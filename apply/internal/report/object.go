@@ -71,6 +71,16 @@ func (p report) printChanges(out *printer) {
 	}
 }
 
+// countKeptCopies counts the generated objects that stay for rollbacks, which a plan does not list.
+func (p report) countKeptCopies() (n int) {
+	for _, o := range p.Objects {
+		if o.Action == plan.Keep && p.isCounted(o) {
+			n++
+		}
+	}
+	return n
+}
+
 // isCounted reports whether a change of a generated object is only counted. One that could lose
 // anything, or that takes an object over, is listed.
 func (p report) isCounted(o plan.ObjectPlan) bool {

@@ -87,7 +87,11 @@ func (p report) summarize() string {
 	}{
 		{plan.Create, "to create"}, {plan.Update, "to change"}, {plan.Replace, "to replace"}, {plan.Delete, "to delete"}, {plan.Orphan, "to orphan"}, {plan.Keep, "kept"}, {plan.Unchanged, "unchanged"},
 	} {
-		if n := p.Count(s.action); n > 0 {
+		n := p.Count(s.action)
+		if s.action == plan.Keep {
+			n -= p.countKeptCopies()
+		}
+		if n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, s.text))
 		}
 	}
