@@ -98,19 +98,22 @@ func (r *trafficRun) removeWorkloads() {
 func (r *trafficRun) runCommit(index int, commit changes.Commit) {
 	start := time.Now()
 	r.transcript.Reset()
-	r.settledObjects = ""
-	if r.judge.isSettled() {
-		r.settledObjects = r.describeObjects()
-	}
-
+	isSettled := r.judge.isSettled()
 	r.judge.noteVersion(commit.Project)
 	r.writeProject(commit.Project)
+	if index > 0 {
+		r.applyPartner(commit.Project, true)
+	}
+
+	r.settledObjects = ""
+	if isSettled {
+		r.settledObjects = r.describeObjects()
+	}
 
 	var err error
 	if index == 0 {
 		err = r.install(commit)
 	} else {
-		r.applyPartner(commit.Project, true)
 		err = r.deploy(commit)
 	}
 	if r.judge.lacksConsent() {
