@@ -146,7 +146,7 @@ func (p *builder) readRecord(ctx context.Context) (err error) {
 	if err := p.placeGiven(ctx); err != nil {
 		return err
 	}
-	if !p.IsFromHistory() && !p.HasDefaults { // a revision is restored as it was
+	if p.Rollback == 0 && !p.HasDefaults { // a revision is restored as it was, but a repair may have its sources
 		if p.Bundle, err = addDefaults(p.Bundle); err != nil {
 			return err
 		}

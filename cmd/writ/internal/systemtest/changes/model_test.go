@@ -46,7 +46,7 @@ const (
 //
 //  1. Requests that succeeded keep succeeding, unless the plan lists an interruption.
 //  2. No connection is allowed that no version declares.
-//  3. After a success, exactly the desired objects and access remain.
+//  3. After a success, exactly the desired objects and access remain, and sync finds no drift.
 //  4. An apply needs consent if it leaves data behind, and only then. A refused apply writes nothing.
 //  5. No server stops and no claim is deleted unless a version asks for that.
 func TestModel(t *testing.T) {
@@ -247,7 +247,6 @@ func (s *session) runCommit(ctx context.Context, next Commit) {
 		j.forbidsCycles = commit.hasOnly(editReverse) && !s.last.HasCycle() && !commit.Project.HasCycle()
 	})
 	s.last = commit.Project
-
 	s.hasUnawaitedRotation = s.hasUnawaitedRotation || (commit.IsAbandoned && commit.has(editRotate))
 
 	if commit.IsOvertaken {
@@ -280,7 +279,25 @@ func (s *session) runCommit(ctx context.Context, next Commit) {
 	})
 	if release, exists := s.store.View().Get(api.ReleaseKind.Key(namespace, commit.Project.FormatRelease())); exists && err == nil && !commit.Project.IsBroken() {
 		s.goodRevision = decode[api.Release](release).Spec.Revision
+		s.checkRepair(ctx, commit.Project)
 	}
+}
+
+// checkRepair requires that sync's correction of drift finds nothing to do after a successful apply.
+func (s *session) checkRepair(ctx context.Context, p Project) {
+	bundle, err := buildBundle(p)
+	var plan *apply.Plan
+	if err == nil {
+		plan, err = apply.ComputeRepair(ctx, s.client, bundle, apply.Options{Release: p.FormatRelease(), Target: s.target, TrustHistory: true})
+	}
+
+	s.withJudge(func(j *judge) {
+		if err != nil {
+			j.report("the correction of drift fails: %v", err)
+		} else if !plan.Empty() {
+			j.report("the correction of drift would change the release: %s", strings.Join(plan.Differences(), "; "))
+		}
+	})
 }
 
 // deployUntilStopped runs an apply that is killed or interrupted. It succeeds if it needs fewer writes.
