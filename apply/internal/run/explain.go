@@ -239,6 +239,9 @@ func (e explainer) explainHook() error {
 		logs := fmt.Sprintf("writ logs %s/%s -n %s%s", strings.ToLower(k.Kind), k.Name, k.Namespace, e.plan.Target.FormatFlag())
 		hint = fmt.Sprintf("the hook keeps running: see '%s'; %s", logs, hint)
 	}
+	if isRunning && e.result.Status == Failed && hint == resume {
+		hint = "fix the cause; then " + resume
+	}
 	if e.options.FormatRetryHint != nil {
 		hint = e.options.FormatRetryHint(subject.Key)
 	}
