@@ -173,7 +173,7 @@ func eventually(ts *testscript.TestScript, neg bool, args []string) {
 			return
 		}
 		if time.Now().After(deadline) {
-			ts.Fatalf("no match for %q within 60 s (last error: %v)", args[0], err)
+			ts.Fatalf("no match for %q within 60 s (last error: %v, last output: %.200q)", args[0], err, ts.ReadFile("stdout"))
 		}
 	}
 }

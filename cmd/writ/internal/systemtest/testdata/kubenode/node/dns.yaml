@@ -42,6 +42,7 @@ spec:
       - name: coredns
         image: busybox:1
         command: [/coredns, -conf, /Corefile]
+        resources: {requests: {cpu: 100m}}
         # Unlike a readiness probe, this cannot take DNS away on a busy machine.
         startupProbe:
           httpGet: {path: /ready, port: 8181}

@@ -72,6 +72,8 @@ spec:
         - --providers.kubernetesIngress
         - --providers.kubernetesIngressNGINX
         - --providers.kubernetesGateway
+        # Without a request, a pod gets almost no CPU time beside busy pods that have one.
+        resources: {requests: {cpu: 100m}}
         startupProbe:
           tcpSocket: {port: 8000}
           periodSeconds: 1
