@@ -68,6 +68,8 @@ type Run struct {
 	// next is the index of the first step that has not passed.
 	next       int
 	isVerified bool
+	// awaitProbe is set while the network plugin is being tested.
+	awaitProbe func()
 }
 
 // New returns a Run that has done nothing yet.
@@ -85,7 +87,7 @@ func (r *Run) Commit(ctx context.Context) *Result {
 // Finish runs all remaining steps.
 func (r *Run) Finish(ctx context.Context) *Result {
 	if r.plan.Probe != nil && r.Commit(ctx).Status == Running {
-		defer r.startProbe(ctx)()
+		r.awaitProbe = r.startProbe(ctx)
 	}
 	if r.execute(ctx, len(r.plan.Steps)).Status != Running {
 		return r.result
@@ -148,6 +150,11 @@ func (r *Run) start(ctx context.Context) (err error) {
 func (r *session) isIdle() bool { return r.isResumable() && r.plan.Empty() && r.plan.Record == nil }
 
 func (r *Run) report(ctx context.Context) {
+	if r.awaitProbe != nil && r.result.Status != Running {
+		r.awaitProbe() // the last report has its warning
+		r.awaitProbe = nil
+	}
+
 	r.result.Current = r.journal.Revision()
 	r.options.Report(ctx, r.result)
 }
