@@ -178,7 +178,7 @@ func checkHookReplacement(h plan.Hook, live object.Object) error {
 }
 
 func (p *hookPlanner) buildHookInput() hook.Input {
-	changesObject := func(it *Item) bool { return it.Action != plan.Unchanged && it.Action != plan.Keep }
+
 	changesHook := func(h hook.Document) bool {
 		return !desired.MatchesRecorded(h.Object, p.Record.Previous[h.Object.Key()])
 	}
@@ -194,6 +194,19 @@ func (p *hookPlanner) buildHookInput() hook.Input {
 	}
 }
 
+// changesObject reports whether an item is a reason to run hooks. A rename of the release
+// relabels the generated objects, which is none.
+func changesObject(it *Item) bool {
+	if it.Generated && it.Action == plan.Update {
+		return slices.ContainsFunc(it.Changes, isInSpec)
+	}
+	return it.Action != plan.Unchanged && it.Action != plan.Keep
+}
+
+func isInSpec(c plan.FieldChange) bool {
+	return !strings.HasPrefix(c.Path, ".metadata") && !strings.HasPrefix(c.Path, api.InJobTemplate)
+}
+
 // keepsApplication reports whether the plan only adopts what Helm has installed, or applies the
 // same sources with other access rules.
 func (p *hookPlanner) keepsApplication(isFromHelm bool) bool {
@@ -202,9 +215,6 @@ func (p *hookPlanner) keepsApplication(isFromHelm bool) bool {
 		return false
 	}
 
-	isInSpec := func(c plan.FieldChange) bool {
-		return !strings.HasPrefix(c.Path, ".metadata") && !strings.HasPrefix(c.Path, api.InJobTemplate)
-	}
 	return !slices.ContainsFunc(p.Items, func(it *Item) bool {
 		o := cmp.Or(it.Document, it.Live)
 		isAccess := order.OnlyGivesAccess(o) || api.OfferKind.Is(o)
