@@ -170,8 +170,9 @@ func (p *Set) DraftRevision() api.ReleaseSpec {
 		} else if it.Action == plan.Create {
 			entry.CreatedIn = spec.Revision
 		}
-		if p.Rollback > 0 {
-			entry.Origin = p.Origins.Objects[it.Key.String()]
+		// The documents of a revision or a saved plan lack the positions of their fields.
+		if origin, isKnown := p.Origins.Objects[it.Key.String()]; isKnown || p.Rollback > 0 {
+			entry.Origin = origin
 		}
 		isFormer := slices.Contains(p.FormerValues, it.Key)
 		if isFormer {
