@@ -71,6 +71,9 @@ func (d Document) WithholdDefaults(previous object.Object) (object.Object, error
 		name := container.Text("name")
 		restoreServingDefaults(d.Object, container, findContainer(written, name), findContainer(old, name))
 	}
+	if !written.Has("spec."+graceField) && !old.Has("spec."+graceField) {
+		template.Get("spec").Remove(graceField)
+	}
 	return object.FromTree(tree)
 }
 

@@ -101,7 +101,7 @@ func (x serviceIndex) addServingDefaults(workload object.Object, template refere
 	}
 
 	if !skipsDefault(workload, defaultDrain) {
-		addDrain(&pod.Spec, containers)
+		addDrain(&pod.Spec, template, drainSeconds)
 	}
 
 	port := x.chooseProbedPort(&pod.Spec, services)
@@ -121,23 +121,62 @@ func (x serviceIndex) addServingDefaults(workload object.Object, template refere
 // addDrain delays the stop signal of each container, since a request may pass through several.
 // The node does the sleeping, so the image needs no shell. A container keeps at least half of
 // its grace period for shutting down.
-func addDrain(pod *corev1.PodSpec, containers []reference.Node) {
+func addDrain(pod *corev1.PodSpec, template reference.Node, wanted int64) {
 	grace := int64(corev1.DefaultTerminationGracePeriodSeconds)
 	if pod.TerminationGracePeriodSeconds != nil {
 		grace = *pod.TerminationGracePeriodSeconds
 	}
 
-	seconds := min(drainSeconds, grace/2)
+	seconds := min(wanted, grace/2)
 	if grace == 1 {
 		seconds = 1 // after a preStop hook, a node always leaves 2 seconds for shutting down
 	}
-	for _, c := range containers {
-		if seconds > 0 && !c.Has("lifecycle.preStop") {
-			sleep := map[string]any{"seconds": json.Number(strconv.FormatInt(seconds, 10))}
-			setMember(c.EnsureMap("lifecycle"), "preStop", map[string]any{"sleep": sleep})
+	for _, own := range pod.Containers {
+		c := findContainer(template, own.Name)
+		isLonger := seconds > readInteger(c, "lifecycle.preStop.sleep.seconds")
+		if isLonger && (own.Lifecycle == nil || own.Lifecycle.PreStop == nil) {
+			setMember(c.EnsureMap("lifecycle"), "preStop", map[string]any{"sleep": map[string]any{"seconds": formatInteger(seconds)}})
 		}
 	}
 }
+
+// SlowDefaults adapts the defaults of a workload to a load balancer that takes drain seconds to
+// forget a pod, and warmUp seconds to use a new one. tree is the decoded document. What the user
+// wrote stays as it is.
+func (d Document) SlowDefaults(tree map[string]any, drain, warmUp int64) {
+	if d.Origin.Written.IsZero() {
+		return
+	}
+	written, _ := api.PodTemplate(d.Origin.Written)
+	if written == nil {
+		return
+	}
+
+	spec := reference.Node{Value: tree}.Get("spec")
+	if warmUp > 0 && !spec.Has("minReadySeconds") && !skipsDefault(d.Object, defaultReadiness) {
+		setMember(spec, "minReadySeconds", formatInteger(warmUp))
+	}
+	if skipsDefault(d.Object, defaultDrain) {
+		return
+	}
+
+	pod := written.Spec
+	if pod.TerminationGracePeriodSeconds == nil {
+		grace := max(corev1.DefaultTerminationGracePeriodSeconds, 2*drain, readInteger(spec, "template.spec."+graceField))
+		pod.TerminationGracePeriodSeconds = &grace
+		setMember(spec.Get("template.spec"), graceField, formatInteger(grace))
+	}
+	addDrain(&pod, spec.Get("template"), drain)
+}
+
+const graceField = "terminationGracePeriodSeconds"
+
+func readInteger(n reference.Node, path string) int64 {
+	value, _ := strconv.ParseInt(n.Text(path), 10, 64) // an absent field counts as zero
+	return value
+}
+
+func formatInteger(value int64) json.Number { return json.Number(strconv.FormatInt(value, 10)) }
 
 // chooseProbedPort returns a TCP port of the pods that is sure to be in use, or 0. A probe of a
 // port on which nothing listens would take the workload down.
@@ -223,13 +262,15 @@ func restoreServingDefaults(workload object.Object, container, written, old refe
 	}
 
 	if !written.Has("lifecycle.preStop") {
+		const sleep = "lifecycle.preStop.sleep.seconds"
+		isDefault := old.Has(sleep) && (readInteger(old, sleep) <= drainSeconds || old.Text(sleep) == container.Text(sleep))
+
 		container.Get("lifecycle").Remove("preStop")
 		if !written.Has("lifecycle") {
 			container.Remove("lifecycle")
 		}
 
-		seconds, err := strconv.Atoi(old.Text("lifecycle.preStop.sleep.seconds"))
-		if err == nil && seconds <= drainSeconds && !skipsDefault(workload, defaultDrain) {
+		if isDefault && !skipsDefault(workload, defaultDrain) {
 			setMember(container.EnsureMap("lifecycle"), "preStop", old.Get("lifecycle.preStop").Value)
 		}
 	}

@@ -46,7 +46,12 @@ func evaluateParents(o object.Object) Status {
 		}
 	}
 
-	return slices.MaxFunc(all, func(a, b Status) int { return rankSeverity(a) - rankSeverity(b) })
+	return FindWorst(all)
+}
+
+// FindWorst returns the first of the statuses that are furthest from ready.
+func FindWorst(statuses []Status) Status {
+	return slices.MaxFunc(statuses, func(a, b Status) int { return rankSeverity(a) - rankSeverity(b) })
 }
 
 func evaluateParentCondition(parent string, report reference.Node, conditionType string, generation int64) Status {

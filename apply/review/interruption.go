@@ -11,11 +11,15 @@ import (
 
 	"github.com/writ-dev/writ/apply"
 	"github.com/writ-dev/writ/apply/internal/desired"
+	"github.com/writ-dev/writ/apply/internal/facts"
+	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/order"
 	"github.com/writ-dev/writ/apply/internal/protect"
+	"github.com/writ-dev/writ/apply/internal/routers"
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/render"
 	"github.com/writ-dev/writ/render/chartaccess"
 )
@@ -65,6 +69,15 @@ func (c *comparison) predictOrder(p Pair) (_ []order.Change, interruptions []app
 	}
 
 	in.Changes = c.predictChanges(before, after)
+	cluster := facts.New(nil, desired.AddSettings(lower.Options{}, p.New).Settings.Facts)
+	for i := range in.Changes {
+		if change := &in.Changes[i]; in.IsKubernetes {
+			change.FindRouters(cluster)
+		} else if reference.IsRoute(change.Key) {
+			change.Router = routers.Find(api.IngressController)
+			change.LiveRouter = change.Router
+		}
+	}
 	in.Surroundings = selectObjects(before, api.Service, api.PersistentVolumeClaim)
 	decideFates(in)
 
@@ -169,16 +182,19 @@ func addDefaults(doc object.Object) object.Object {
 	return cmp.Or(defaulted, doc)
 }
 
-// assumeReady returns a document as a live object whose pods, if it has any, are all ready.
+// assumeReady returns a document as a live object whose pods or address, if it has any, are ready.
 func assumeReady(doc object.Object) object.Object {
 	live := addDefaults(doc)
-	if !order.IsLongRunning(live) {
+	isBalanced := api.Service.Is(live) && reference.Node{Value: live.Tree()}.Text("spec.type") == "LoadBalancer"
+	if !order.IsLongRunning(live) && !isBalanced && !api.Ingress.Is(live) {
 		return live
 	}
 
 	tree := live.Tree()
 	replicas, _, _ := unstructured.NestedFieldNoCopy(tree, "spec", "replicas")
 	switch {
+	case !order.IsLongRunning(live):
+		tree["status"] = map[string]any{"loadBalancer": map[string]any{"ingress": []any{map[string]any{"hostname": "if it has its own"}}}}
 	case api.DaemonSet.Is(live):
 		const nodes = 2 // a cluster's size is unknown, and a single node would make every rollout a restart
 		tree["status"] = map[string]any{"desiredNumberScheduled": nodes, "currentNumberScheduled": nodes, "updatedNumberScheduled": nodes, "numberReady": nodes}

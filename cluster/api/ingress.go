@@ -92,3 +92,15 @@ func SplitList(text string) []string {
 // PortErrorRouteConflict is the error of the ports in an Ingress's status while an older
 // Ingress has one of its routes.
 const PortErrorRouteConflict = "writ.dev/RouteConflict"
+
+// HasRouteConflict reports whether the status of an Ingress has [PortErrorRouteConflict].
+func HasRouteConflict(in *networkingv1.Ingress) bool {
+	for _, entry := range in.Status.LoadBalancer.Ingress {
+		for _, port := range entry.Ports {
+			if port.Error != nil && *port.Error == PortErrorRouteConflict {
+				return true
+			}
+		}
+	}
+	return false
+}

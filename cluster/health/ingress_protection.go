@@ -67,7 +67,7 @@ func checkServedIngresses(r *Report, f Facts) {
 
 		if hosts := api.ListDeniedHosts(in.Ingress); len(hosts) > 0 {
 			r.report("IngressRouteIgnored", about, "the owner of host "+hosts[0]+" does not share it", SuggestDescribe("ingress", in.Namespace, in.Name))
-		} else if hasRouteConflict(in.Ingress) {
+		} else if api.HasRouteConflict(in.Ingress) {
 			r.report("IngressRouteIgnored", about, "an older Ingress or an earlier rule takes one of its routes", SuggestDescribe("ingress", in.Namespace, in.Name))
 		}
 
@@ -80,15 +80,4 @@ func checkServedIngresses(r *Report, f Facts) {
 			r.report("CertificateNotIssued", about, failure.Cause, failure.Remedy)
 		}
 	}
-}
-
-func hasRouteConflict(in *networkingv1.Ingress) bool {
-	for _, entry := range in.Status.LoadBalancer.Ingress {
-		for _, port := range entry.Ports {
-			if port.Error != nil && *port.Error == api.PortErrorRouteConflict {
-				return true
-			}
-		}
-	}
-	return false
 }

@@ -8,7 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-func TestPathsThatCoverSomethingElse(t *testing.T) {
+func TestPatterns(t *testing.T) {
 	const (
 		password = "auth-type=basic auth-secret=users "
 		specific = networkingv1.PathTypeImplementationSpecific
@@ -22,28 +22,14 @@ func TestPathsThatCoverSomethingElse(t *testing.T) {
 		// want is a part of the problem, or empty if the path is accepted.
 		want string
 	}{
-		{password + "use-regex=true", "/(admin|metrics)", specific, "is a pattern"},
+		{password, "/(admin|metrics)", specific, "is a pattern"},
 		{password, "/admin/*", prefix, "is a pattern"},
 		{password, "/admin$", specific, "is a pattern"},
-		{"denylist-source-range=192.0.2.1", "/v[12]", specific, "is a pattern"},
-		{password + "use-regex=true " + AnnotationIgnore + "=" + nginx + "use-regex", "/a|b", specific, "is a pattern"},
-		{password + "use-regex=true", "/admin", prefix, "use-regex makes"},
-		{password + "use-regex=true", "/", exact, "use-regex makes"},
-		{password + "nginx.org/path-regex=case_insensitive", "/admin", prefix, "path-regex makes"},
-		{"allowlist-source-range=192.0.2.1 rewrite-target=/", "/admin", prefix, "rewrite-target makes"},
-		{"rewrite-target=/public/$1", "/", prefix, "only /public"},
-		{"rewrite-target=/public", "/publications", prefix, "only /public"},
+		{"", "/*", specific, "is a pattern"},
+		{"use-regex=true " + AnnotationIgnore + "=" + nginx + "use-regex", "/a|b", specific, "is a pattern"},
 
 		{password, "/admin/index.html", specific, ""},
 		{password, "/odata/$metadata", exact, ""},
-		{password + "use-regex=true", "/", prefix, ""},
-		{password + "use-regex=false", "/admin", prefix, ""},
-		{password + "use-regex=true " + AnnotationIgnore + "=" + nginx + "use-regex", "/admin", prefix, ""},
-		{"use-regex=true rewrite-target=/v1/$2", "/api(/|$)(.*)", specific, ""},
-		{"rewrite-target=/", "/shop", prefix, ""},
-		{"rewrite-target=/public/", "/public/images", prefix, ""},
-		{"rewrite-target=https://example.com/new", "/old", prefix, ""},
-		{"rewrite-target=/public " + AnnotationIgnore + "=" + nginx + "rewrite-target", "/", prefix, ""},
 	} {
 		in := buildIngress(c.annotations)
 		paths := []networkingv1.HTTPIngressPath{{Path: c.path, PathType: &c.pathType}}

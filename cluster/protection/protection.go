@@ -1,6 +1,6 @@
 // Package protection reads the annotations that restrict access to an Ingress. Writ's
 // cluster enforces those of ingress-nginx for passwords, source ranges and HTTPS. Any other
-// restriction is a problem, so that admission, the health checks, the plan and the nodes
+// restriction or change of routing is a problem, so that admission, the health checks, the plan and the nodes
 // agree on what is enforced.
 package protection
 
@@ -45,11 +45,9 @@ type Redirect int
 
 // The values of Rules.Redirect.
 const (
-	// RedirectIfAutomatic redirects the hosts that have an automatic certificate.
-	RedirectIfAutomatic Redirect = iota
+	// RedirectIfTLS redirects the hosts that have a certificate.
+	RedirectIfTLS Redirect = iota
 	RedirectNever
-	// RedirectIfTLS redirects the hosts that have any certificate.
-	RedirectIfTLS
 	RedirectAlways
 )
 
@@ -101,9 +99,8 @@ func Read(in *networkingv1.Ingress) (Rules, []api.Problem) {
 	rules.BasicAuth = r.readBasicAuth()
 	rules.SatisfyAny = r.readChoice(keySatisfy, "all", "any") == "any"
 	rules.Redirect = r.readRedirect()
-	r.checkPaths(rules)
 
-	return rules, append(r.problems, listUnsupported(in)...)
+	return rules, slices.Concat(r.problems, listUnsupported(in), listPatterns(in))
 }
 
 type reader struct {
@@ -187,12 +184,10 @@ func (r *reader) readRedirect() Redirect {
 	switch {
 	case isForced:
 		return RedirectAlways
-	case isWanted:
-		return RedirectIfTLS
-	case isSet:
+	case isSet && !isWanted:
 		return RedirectNever
 	}
-	return RedirectIfAutomatic
+	return RedirectIfTLS
 }
 
 func (r *reader) readFlag(key string) (value, isSet bool) {

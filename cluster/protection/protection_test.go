@@ -68,7 +68,7 @@ func TestRead(t *testing.T) {
 	for annotations, want := range map[string]string{
 		"auth-type=basic auth-secret=team/users auth-realm=Staff":          "",
 		"allowlist-source-range=192.0.2.1,2001:db8::/32 satisfy=any":       "",
-		"proxy-body-size=8m cors-allow-methods=GET rewrite-target=/":       "",
+		"proxy-body-size=8m cors-allow-methods=GET use-regex=false":        "",
 		"enable-modsecurity=false enable-global-auth=false":                "",
 		"example.com/author=ann cert-manager.io/issuer=public":             "",
 		"auth-url=http://a " + AnnotationIgnore + "=" + nginx + "auth-url": "",
@@ -82,6 +82,17 @@ func TestRead(t *testing.T) {
 		"denylist-source-range=office":            "denylist-source-range",
 		"force-ssl-redirect=yes":                  "force-ssl-redirect",
 		"allowlist-source-range=192.0.2.1 whitelist-source-range=192.0.2.2": "whitelist-source-range",
+
+		"rewrite-target=/":                       "rewrite-target",
+		"use-regex=true":                         "use-regex",
+		"nginx.org/path-regex=case_insensitive":  "path-regex",
+		"permanent-redirect=https://example.com": "permanent-redirect",
+		"canary=true":                            "canary",
+		"app-root=/ui":                           "app-root",
+		"backend-protocol=GRPC":                  "backend-protocol",
+		"konghq.com/strip-path=true":             "strip-path",
+		"backend-protocol=HTTP alb.ingress.kubernetes.io/target-type=ip":        "",
+		"rewrite-target=/ " + AnnotationIgnore + "=" + nginx + "rewrite-target": "",
 
 		"auth-url=http://a":                                   "auth-url",
 		"auth-tls-secret=team/ca":                             "auth-tls-secret",

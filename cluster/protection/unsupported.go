@@ -1,7 +1,6 @@
 package protection
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -10,8 +9,8 @@ import (
 	"github.com/writ-dev/writ/cluster/api"
 )
 
-// AnnotationIgnore on an Ingress lists the annotations that its author knows Writ's cluster
-// does not enforce, separated by commas.
+// AnnotationIgnore on an Ingress lists the annotations that its author knows may have no
+// effect, separated by commas.
 const AnnotationIgnore = "writ.dev/ignore-annotations"
 
 // controllerDomains are the domains, with their subdomains, of other controllers' annotations.
@@ -24,13 +23,23 @@ var controllerDomains = []string{
 
 // restrictingWords appear in the names of annotations that restrict access, or that hold
 // configuration which may. Names are compared without "-", "_" and ".".
-var restrictingWords = append([]string{
-	"auth", "jwt", "oidc", "satisfy", "mtls", "clientca", "clientcert", "verifyclient", "passthrough",
-	"allowlist", "whitelist", "denylist", "blocklist", "blacklist", "sourcerange", "inboundcidrs", "securitygroup", "allowed",
-	"waf", "modsecurity", "owasp", "appprotect", "ratelimit", "limitrps", "limitrpm", "limitreq", "limitconnections",
-	"snippet", "middleware", "plugin", "filter", "predicate", "policy", "policies", "configbackend", "configfrontend",
-	"tlsoptions", "conditions", "methods", "protocols",
-}, httpsWords...)
+var restrictingWords = slices.Concat(callerWords, httpsWords, []string{
+	"satisfy", "passthrough", "securitygroup", "allowed", "waf", "modsecurity", "owasp", "appprotect",
+	"ratelimit", "limitrps", "limitrpm", "limitreq", "limitconnections", "snippet", "plugin", "filter", "predicate",
+	"policy", "policies", "configbackend", "configfrontend", "tlsoptions", "conditions", "methods", "protocols",
+})
+
+// callerWords are the restrictingWords that say who may send requests. A Middleware of Traefik may do so.
+var callerWords = []string{
+	"auth", "jwt", "oidc", "mtls", "clientca", "clientcert", "verifyclient", "middleware",
+	"allowlist", "whitelist", "denylist", "blocklist", "blacklist", "sourcerange", "inboundcidrs",
+}
+
+// routingWords appear in the names of annotations that change where a request goes, or what the backend gets.
+var routingWords = []string{
+	"rewrite", "regex", "strippath", "forwardedprefix", "pathmatcher", "approot", "redirect", "actions", "canary", "mirror",
+	"serveralias", "vhost", "defaultbackend", "httperrors", "affinity", "hashby", "backendprotocol", "sslservices", "grpcservices",
+}
 
 // httpsWords are the restrictingWords that only demand HTTPS.
 var httpsWords = []string{"sslredirect", "redirecttohttps", "httptohttps", "forcehttps"}
@@ -49,23 +58,24 @@ func IsForeignAnnotation(key string) bool {
 }
 
 func listUnsupported(in *networkingv1.Ingress) (problems []api.Problem) {
-	for _, key := range slices.Sorted(maps.Keys(in.Annotations)) {
-		if isIgnored(in, key) || !restrictsAccess(key, in.Annotations[key]) {
+	d := ReadDemands(in.Annotations)
+	for _, key := range slices.Concat(d.Access, d.HTTPS, d.Routing) {
+		if slices.Contains(supportedKeys, key) {
 			continue
 		}
 
+		effect, remedy := "can restrict access", "use "+keyAuthType+" or "+keyAllow
+		if slices.Contains(d.Routing, key) {
+			effect, remedy = "changes routing", "let the app accept the requests as they are"
+		}
 		problems = append(problems, api.Problem{
 			Code:    api.CodeUnsupported,
 			Path:    formatPath(key),
-			Message: "not supported by Writ: this annotation can restrict access, and would be ignored",
-			Hint:    "use " + keyAuthType + " or " + keyAllow + "; to serve the Ingress without it, list it in the annotation " + AnnotationIgnore,
+			Message: "not supported by Writ: this annotation " + effect + ", and would be ignored",
+			Hint:    remedy + "; to serve the Ingress without it, list it in the annotation " + AnnotationIgnore,
 		})
 	}
 	return problems
-}
-
-func isIgnored(in *networkingv1.Ingress, key string) bool {
-	return slices.Contains(api.SplitList(in.Annotations[AnnotationIgnore]), key)
 }
 
 func restrictsAccess(key, value string) bool {
@@ -84,16 +94,21 @@ func restrictsAccess(key, value string) bool {
 		return false
 	}
 
-	isInName := func(word string) bool { return strings.Contains(foldName(key), word) }
-	return slices.ContainsFunc(restrictingWords, isInName) && !slices.ContainsFunc(harmlessWords, isInName)
+	return hasWord(key, restrictingWords) && !hasWord(key, harmlessWords)
+}
+
+func changesRouting(key, value string) bool {
+	isPlainHTTP := strings.EqualFold(value, "http") || strings.EqualFold(value, "http1")
+	return IsForeignAnnotation(key) && hasWord(key, routingWords) && !isOff(value) && !isPlainHTTP
 }
 
 func isOff(value string) bool {
 	return slices.Contains([]string{"", "false", "off", "none"}, strings.ToLower(value))
 }
 
-// foldName returns the name of an annotation in the form of restrictingWords.
-func foldName(key string) string {
+// hasWord reports whether the name of an annotation has one of the words.
+func hasWord(key string, words []string) bool {
 	_, name, _ := strings.Cut(strings.ToLower(key), "/")
-	return strings.NewReplacer("-", "", "_", "", ".", "").Replace(name)
+	name = strings.NewReplacer("-", "", "_", "", ".", "").Replace(name)
+	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(name, word) })
 }

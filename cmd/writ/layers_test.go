@@ -59,7 +59,7 @@ var layers = []group{
 	{name: "render", folders: "render internal/locate internal/watch", mayImport: "lang stdlib model"},
 	{name: "document-rules", mayImport: "lang model render", isPure: true, folders: "cmd/writ/internal/dev/isolate internal/diagram " + listFolders("apply", `
 		converge secret internal/manifest internal/cutoff internal/display internal/facts internal/holding internal/hook
-		internal/lower internal/need internal/promoperator internal/protect internal/risk internal/order internal/webhook internal/workload`)},
+		internal/lower internal/need internal/promoperator internal/protect internal/risk internal/routers internal/order internal/webhook internal/workload`)},
 	// The stages of an apply. Each sees the results of those before it, and only the last one writes.
 	{name: "records", folders: listFolders("apply/internal", "canary canaryplan custody record request wait warning") + " apply/git internal/policyprobe", mayImport: rules},
 	{name: "plan", folders: "apply/internal/plan", mayImport: rules + "records"},

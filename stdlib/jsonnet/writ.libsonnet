@@ -60,6 +60,9 @@ local jobDocuments(at, name, given) =
   local w = workload.of('Job', named, s);
   w.documents { job: { apiVersion: 'batch/v1', kind: 'Job', metadata: w.meta(named), spec: task(s, w.template) } };
 
+// serviceName returns the name of an app's Service.
+local serviceName(name, s) = service.get(service.get(s, 'compat', {}), 'service', name);
+
 // replicated makes a Deployment or StatefulSet of pods that listen on ports.
 local replicated(at, kind, name, given, ports) =
   local s = { replicas: 1 } + given;
@@ -79,7 +82,7 @@ local replicated(at, kind, name, given, ports) =
           [if !('autoscale' in s) && s.replicas != null then 'replicas']: s.replicas,
           selector: { matchLabels: $.selector },
           template: $.template,
-          [if stateful then 'serviceName']: name,
+          [if stateful then 'serviceName']: serviceName(name, s),
           [if 'volumes' in s && s.volumes != {} then 'volumeClaimTemplates']:
             [{ metadata: { name: v }, spec: volume.claimSpec(s.volumes[v]) } for v in std.objectFields(s.volumes)],
         },
@@ -111,6 +114,7 @@ local server(at, kind, name, spec) =
     ports(at, v): ports,
     allPorts: c.boolean,
     aliases: c.list(c.name),
+    compat: c.record({ service: c.name }),
     offer: service.offerTerms,
     ingress: ingress.check(std.objectFields(ports)),
     [if stateful then 'volumes']: c.map(c.name, volume.template),
@@ -119,7 +123,8 @@ local server(at, kind, name, spec) =
   local headless = stateful || service.get(s, 'allPorts', false);
   local stable = headless && !stateful;
   local hasService = headless || std.length(ports) > 0;
-  local services = if hasService then service.services(w.meta(name), w.selector, ports, function(p) p, headless, stable) else {};
+  local own = serviceName(name, s);
+  local services = if hasService then service.services(w.meta(own), w.selector, ports, function(p) p, headless, stable) else {};
   local private = { [p]: { [f]: ports[p][f] for f in std.objectFields(ports[p]) if f != 'nodePort' } + { public: false } for p in std.objectFields(ports) };
   local aliases = {
     ['alias-' + alias]:
@@ -127,10 +132,10 @@ local server(at, kind, name, spec) =
       else c.fail(at, 'aliases need ports or allPorts')
     for alias in std.set(service.get(s, 'aliases', []))
   };
-  { address:: service.addresses(name, service.get(s, 'namespace', null), ports) }
+  { address:: service.addresses(own, service.get(s, 'namespace', null), ports) }
   + checked(at, s, w.documents + aliases + services {
-    [if 'offer' in s then 'offer']: service.offer(w.meta(name), { kind: kind, name: name }, s.offer),
-    [if 'ingress' in s then 'ingress']: ingress.document(w.meta(name), s.ingress),
+    [if 'offer' in s then 'offer']: service.offer(w.meta(own), { kind: kind, name: name }, s.offer),
+    [if 'ingress' in s then 'ingress']: ingress.document(w.meta(own), s.ingress),
   });
 
 {

@@ -52,7 +52,7 @@ func (p *drafter) recordWithheld(items []*Item) {
 
 // hasDefault reports whether a field of the document is there only as one of Writ's defaults.
 func (it *Item) hasDefault(path string) bool {
-	mayBeDefault := strings.Contains(path, "].lifecycle") || strings.Contains(path, "].readinessProbe")
+	mayBeDefault := strings.Contains(path, "].lifecycle") || strings.Contains(path, "].readinessProbe") || strings.HasSuffix(path, "Seconds")
 	if it.Origin.Written.IsZero() || !mayBeDefault {
 		return false
 	}

@@ -26,6 +26,7 @@ func (p *Set) BuildOrderInput(ctx context.Context, items []*Item, checksOverlap 
 
 	for _, it := range items {
 		change := p.BuildChange(it)
+		change.FindRouters(p.Facts)
 		in.Changes = append(in.Changes, change)
 
 		for _, kind := range listSurroundingKinds(change, checksOverlap) {

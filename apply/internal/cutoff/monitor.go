@@ -100,7 +100,7 @@ func (kind monitorKind) listScraped(s State, monitor object.Object) (endpoints [
 func listAddressed(s State, namespace string, addresses []string) (endpoints []access.Connection) {
 	for _, address := range addresses {
 		if ref, ok := reference.ParseServiceAddress(namespace, address); ok {
-			endpoints = append(endpoints, s.listReferenced(ref)...)
+			endpoints = append(endpoints, s.ListReferenced(ref)...)
 		}
 	}
 	return endpoints

@@ -43,6 +43,25 @@ func (f *finder) checkRoute(o object.Object) {
 	if !f.IsOwn(o.Key()) {
 		f.recordVanished(c, before, after, evaluate)
 	}
+	if audience == lower.Routers {
+		f.recordNarrowed(after)
+	}
+}
+
+// recordNarrowed records the backends of a route that stop admitting every source. Nobody knows who has relied on that.
+func (f *finder) recordNarrowed(endpoints []access.Connection) {
+	for _, e := range endpoints {
+		isOpen := func(a access.Admission) bool { return a.IsFromEverywhere() && a.HasPort(e.TargetPort, e.Protocol) }
+		before, _ := f.Before.Policies.ListAdmissions(e.Backend)
+		after, isIsolated := f.After.Policies.ListAdmissions(e.Backend)
+
+		if f.IsOwn(e.Backend) && isIsolated && slices.ContainsFunc(before, isOpen) && !slices.ContainsFunc(after, isOpen) {
+			f.cutOffs = append(f.cutOffs, CutOff{
+				Caller: "every source", Target: nameTarget(e), Evidence: "it was open beside its route",
+				Hint: "give each caller that does not use the route a Dependency, or name it in kubernetes.callers",
+			})
+		}
+	}
 }
 
 // listRouted returns the endpoints of a route, a webhook or an exposed Service, which may be zero.
@@ -55,13 +74,13 @@ func listRouted(s State, o object.Object) (endpoints []access.Connection) {
 	}
 
 	for _, ref := range slices.Concat(reference.ListRouteBackends(o), lower.ListHookedServices(o)) {
-		endpoints = append(endpoints, s.listReferenced(ref)...)
+		endpoints = append(endpoints, s.ListReferenced(ref)...)
 	}
 	return endpoints
 }
 
-// listReferenced returns the endpoints of a reference to a Service, or to an alias of one.
-func (s State) listReferenced(ref reference.Reference) []access.Connection {
+// ListReferenced returns the endpoints of a reference to a Service, or to an alias of one.
+func (s State) ListReferenced(ref reference.Reference) []access.Connection {
 	service := s.findService(ref.Target)
 	if service != nil && service.Spec.Type == corev1.ServiceTypeExternalName {
 		ref.Target, _ = access.ParseServiceHost(service.Spec.ExternalName)

@@ -120,7 +120,7 @@ func Build(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*Sta
 		Withheld: map[object.Key]object.Object{},
 	}}
 
-	for _, step := range []func(context.Context) error{p.readRecord, p.readWritten, p.versionValues, p.compile, p.readLive, p.selectDocuments} {
+	for _, step := range []func(context.Context) error{p.readRecord, p.readWritten, p.keepRouteNames, p.versionValues, p.compile, p.readLive, p.selectDocuments} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}
@@ -142,6 +142,10 @@ func (p *builder) readRecord(ctx context.Context) (err error) {
 	}
 	p.Warnings.Add(p.Record.Warnings...)
 	p.Cluster.IsFirstApply = p.Record.Object.IsZero()
+
+	source := facts.Connect(ctx, p.Cluster.Client, p.Cluster.Kinds.FindServed)
+	source.IsWrit = p.Target.ServesWritKinds()
+	p.Facts = facts.New(source, p.findStatedFacts())
 
 	if err := p.placeGiven(ctx); err != nil {
 		return err
@@ -187,17 +191,13 @@ func (p *builder) readWritten(ctx context.Context) error {
 
 	keys := slices.DeleteFunc(p.ListKeys(), func(k object.Key) bool {
 		_, hasPods := reference.FindPodTemplate(k)
-		return !hasPods && !manifest.HasKind(k, api.ConfigMap) && !secret.Is(k) && !manifest.HasKind(k, api.Namespace)
+		return !hasPods && !manifest.HasKind(k, api.Ingress) && !manifest.HasKind(k, api.ConfigMap) && !secret.Is(k) && !manifest.HasKind(k, api.Namespace)
 	})
 	return cmp.Or(p.Cluster.Expect(ctx, keys), reads.Wait())
 }
 
 // compile replaces the documents that the server cannot act on, and separates the hooks.
 func (p *builder) compile(ctx context.Context) (err error) {
-	source := facts.Connect(ctx, p.Cluster.Client, p.Cluster.Kinds.FindServed)
-	source.IsWrit = p.Target.ServesWritKinds()
-	p.Facts = facts.New(source, p.findStatedFacts())
-
 	declared := p.Bundle
 	if p.Target.ServesWritKinds() {
 		err = p.expandForWrit(ctx)

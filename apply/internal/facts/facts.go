@@ -193,7 +193,7 @@ func (s *Set) readObject(k object.Key) Fact[object.Object] {
 // List returns the objects of a kind, sorted by namespace and name. An empty namespace means all.
 func (s *Set) List(k api.Kind, namespace string) Fact[[]object.Object] {
 	if s.source == nil {
-		return Fact[[]object.Object]{Unknown: offline}
+		return Fact[[]object.Object]{Value: s.addOutcomes(nil, k.Key(namespace, "")), Unknown: offline}
 	}
 
 	live := s.listLive(k, api.ListOptions{Namespace: namespace})

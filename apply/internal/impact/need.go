@@ -4,13 +4,11 @@ import (
 	"slices"
 
 	"github.com/writ-dev/writ/apply/internal/change"
+	"github.com/writ-dev/writ/apply/internal/lower"
 	"github.com/writ-dev/writ/apply/internal/need"
 	"github.com/writ-dev/writ/apply/internal/plan"
 	"github.com/writ-dev/writ/lang/diag"
 )
-
-// codeUnmetNeed is the code of a protection that the cluster would not enforce.
-const codeUnmetNeed = "UNENFORCED"
 
 // buildNeedInput also tells the facts what the plan does to the cluster.
 func (p *assessor) buildNeedInput() need.Input {
@@ -65,7 +63,7 @@ func (p *assessor) refuses(f need.Finding) bool {
 }
 
 func (p *assessor) describeUnmetNeed(f need.Finding) diag.Diagnostic {
-	d := diag.Diagnostic{Code: codeUnmetNeed, Object: f.Key.String(), Message: f.Problem, Hint: f.Fix}
+	d := diag.Diagnostic{Code: lower.CodeUnenforced, Object: f.Key.String(), Message: f.Problem, Hint: f.Fix}
 	if i := slices.IndexFunc(p.Items, func(it *change.Item) bool { return it.Key == f.Key }); i >= 0 {
 		d.Pos = p.Items[i].Origin.Field(f.Path)
 	}

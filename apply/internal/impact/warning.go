@@ -28,7 +28,7 @@ func (p *assessor) predictProblems(ctx context.Context) error {
 	in := p.buildWarningInput()
 	warnings := &p.result.Warnings
 	if p.Repairs == 0 {
-		warnings.Add(warning.CheckIssuers(in.Changes, p.Target.ServesWritKinds())...)
+		warnings.Add(warning.CheckIssuers(in.Changes)...)
 		warnings.Add(warning.CheckHeadlessPorts(in.Changes)...)
 		if err := p.warnOfTerminatingClaims(ctx); err != nil {
 			return err

@@ -19,6 +19,7 @@ import (
 	"github.com/writ-dev/writ/cluster/admission"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/lang/diag"
 	"github.com/writ-dev/writ/render"
 )
@@ -89,6 +90,9 @@ func (c *compiler) run(documents []render.Document) (_ []render.Document, errs d
 	}
 	for _, d := range documents {
 		c.add(d)
+		if api.IngressClass.Is(d.Object) || d.Object.Group() == reference.GatewayGroup {
+			c.Facts.SetOutcome(d.Object.Key(), d.Object)
+		}
 	}
 
 	dependencies := &edgeResolver{compiler: c, services: &serviceLoader{compiler: c}}
@@ -135,7 +139,7 @@ func (c *compiler) listSteps(dependencies *edgeResolver, written int) []func() {
 		steps = []func(){c.warnOfSkipped, workloads.keepIdentities, services.describeOperators, dependencies.resolveBoundEdges, bindings.bindConsumers}
 	}
 
-	return append(steps, func() { compileBatchTier(c) }, func() { monitors.compileMonitors(written) }, func() { compileWorkflows(c) }, c.warnOfLogins)
+	return append(steps, workloads.adaptToRouters, func() { compileBatchTier(c) }, func() { monitors.compileMonitors(written) }, func() { compileWorkflows(c) }, c.warnOfLogins)
 }
 
 // compiler has what all steps share: the options, the documents and the diagnostics.

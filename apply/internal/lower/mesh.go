@@ -149,14 +149,3 @@ func listTCPPorts(numbers []int32) []port {
 	}
 	return listTargetPorts(ports)
 }
-
-// requireRouter reports a route's backend that a controller inside the mesh could not reach.
-func (w *policyWriter) requireRouter(service object.Key) {
-	for _, name := range w.meshes[service.Namespace] {
-		if mesh := meshes[name]; mesh.AlwaysTunnels {
-			w.reject(service, "name the pods of the routes' controller in kubernetes.callers, with routes: true",
-				"is the backend of a route in %s, whose port %d leads to all ports of a pod, so it cannot be open to every source", mesh.Title, mesh.Tunnel)
-			return
-		}
-	}
-}

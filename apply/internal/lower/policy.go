@@ -80,6 +80,7 @@ func (b *policyBuilder) buildPolicies() {
 			b.allowReplicas(o.Key(), service)
 			b.allowOffer(o.Key(), service)
 			b.allowPublic(o.Key(), service, published[o.Key()])
+			b.allowRouters(o.Key(), service, published[o.Key()])
 			b.allowCallers(o.Key(), service, published[o.Key()])
 		}
 	}

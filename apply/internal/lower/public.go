@@ -18,6 +18,8 @@ import (
 type publication struct {
 	// routed are those of Ingresses and routes, and hooked those that the API server follows.
 	routed, hooked []reference.Reference
+	// routes have the references in routed.
+	routes []object.Object
 }
 
 func findPublishedPorts(documents []render.Document) map[object.Key]publication {
@@ -26,6 +28,7 @@ func findPublishedPorts(documents []render.Document) map[object.Key]publication 
 		for _, ref := range reference.ListRouteBackends(d.Object) {
 			p := published[ref.Target]
 			p.routed = append(p.routed, ref)
+			p.routes = append(p.routes, d.Object)
 			published[ref.Target] = p
 		}
 		for _, ref := range ListHookedServices(d.Object) {
@@ -85,17 +88,11 @@ func (x *workloadIndex) selectReferencedPorts(service *corev1.Service, reference
 	return SelectReferencedPorts(service, references, pods)
 }
 
-// allowPublic admits every source to the ports whose callers are not known.
+// allowPublic admits every source to published ports, and to those that the API server calls.
 func (b *policyBuilder) allowPublic(k object.Key, service *corev1.Service, published publication) {
-	references := published.hooked
-	if !b.namesRouter() && len(published.routed) > 0 {
-		references = slices.Concat(references, published.routed)
-		b.requireRouter(k)
-	}
-
 	ports := service.Spec.Ports
 	if !access.IsExposed(service) {
-		ports = b.workloads.selectReferencedPorts(service, references)
+		ports = b.workloads.selectReferencedPorts(service, published.hooked)
 	}
 	b.admit(policy{cause: k, name: publicPolicy + k.Name}, nil, service, ports)
 }

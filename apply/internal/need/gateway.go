@@ -23,7 +23,7 @@ func checkGatewayAnnotations(keys []string, consequence string) []Finding {
 		return nil
 	}
 
-	return reportUnmet("use a filter or a policy of the Gateway's controller; if the route is safe without the annotation, "+hintIgnore,
+	return reportUnmet("use a filter or a policy of the Gateway's controller; if the route is right without the annotation, "+hintIgnore,
 		"a Gateway ignores %s, so %s", strings.Join(ignored, ", "), consequence)
 }
 

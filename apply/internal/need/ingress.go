@@ -1,48 +1,77 @@
 package need
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
-	networkingv1 "k8s.io/api/networking/v1"
-
 	"github.com/writ-dev/writ/apply/internal/facts"
+	"github.com/writ-dev/writ/apply/internal/routers"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/protection"
 	"github.com/writ-dev/writ/cluster/reference"
-	"github.com/writ-dev/writ/render"
 )
 
 const hintIgnore = "list it in the annotation " + protection.AnnotationIgnore
 
+// readDemands returns nothing for an object that takes no annotations of Ingress controllers.
+func readDemands(o object.Object) protection.Demands {
+	if !api.Ingress.Is(o) && !reference.IsGatewayRoute(o.Key()) {
+		return protection.Demands{}
+	}
+	return protection.ReadDemands(o.Meta().Annotations)
+}
+
 // checkProtection requires that a route's controller reads the annotations that restrict access.
 func checkProtection(in Input, o Object) []Finding {
-	if !takesAnnotations(o) {
-		return nil
-	}
-
-	annotations := o.Meta().Annotations
-	if protection.HasUnusedPasswords(annotations) {
+	if reference.IsRoute(o.Key()) && protection.HasUnusedPasswords(o.Meta().Annotations) {
 		return reportUnmet("add nginx.ingress.kubernetes.io/auth-type: basic", "it names passwords, but no controller asks for them without an auth-type")
 	}
-
-	keys, _ := protection.ListRestrictions(annotations)
-	return checkAnnotations(in, o, keys, "everyone would be served")
+	return checkAnnotations(in, o, readDemands(o.Object).Access, "everyone would be served")
 }
 
-// checkRedirect is like checkProtection for the annotations that demand HTTPS.
-func checkRedirect(in Input, o Object) []Finding {
-	if !takesAnnotations(o) {
+// checkRouting is like checkProtection for the annotations that change routing.
+func checkRouting(in Input, o Object) []Finding {
+	return checkAnnotations(in, o, readDemands(o.Object).Routing, "requests would not be routed as written")
+}
+
+// checkPlainHTTP requires that plain HTTP does not reach a route that demands HTTPS, or that has
+// both a certificate and a protection.
+func checkPlainHTTP(in Input, o Object) []Finding {
+	demands := readDemands(o.Object)
+	annotations := o.Meta().Annotations
+	if annotations[api.AnnotationRequiresTLS] == "true" {
+		return nil // see checkListenerTLS
+	}
+	if !api.Ingress.Is(o.Object) {
+		return checkAnnotations(in, o, demands.HTTPS, "plain HTTP would be served")
+	}
+
+	router := findRouter(in, o)
+	c := router.Value.Controller
+	hasSpec := reference.Node{Value: o.Tree()}.Has("spec.tls")
+	hasTLS := hasSpec || slices.ContainsFunc(c.TLSKeys, func(key string) bool { return annotations[key] != "" })
+	isSet := func(a routers.Annotation) bool { return strings.ReplaceAll(annotations[a.Key], " ", "") == a.Value }
+	filters := readMiddlewares(in, o.Object)
+	if (hasSpec && c.RedirectsHTTP) || slices.ContainsFunc(demands.HTTPS, c.Reads) || slices.ContainsFunc(c.HTTPSOnly, isSet) || filters.redirects {
 		return nil
 	}
 
-	_, keys := protection.ListRestrictions(o.Meta().Annotations)
-	return checkAnnotations(in, o, keys, "plain HTTP may be served")
-}
-
-func takesAnnotations(o Object) bool {
-	return api.Ingress.Is(o.Object) || reference.IsGatewayRoute(o.Key())
+	fix := "add the annotation with which its controller redirects to HTTPS"
+	if len(c.HTTPSOnly) > 0 {
+		fix = "add the annotation " + c.HTTPSOnly[0].String()
+	}
+	switch {
+	case len(demands.HTTPS) > 0:
+		return checkAnnotations(in, o, demands.HTTPS, "plain HTTP would be served")
+	case hasSpec && c.ListenKey != "" && annotations[c.ListenKey] == "":
+		return reportUnmet(fix, "it asks for TLS, but %s may serve only plain HTTP", c.Name)
+	case hasTLS && router.IsKnown() && len(listProtections(in, o.Object)) > 0:
+		return reportUnmet(fix, "it has a protection and a certificate, but %s would also serve plain HTTP", c.Name)
+	}
+	return nil
 }
 
 func checkAnnotations(in Input, o Object, keys []string, consequence string) (findings []Finding) {
@@ -53,7 +82,7 @@ func checkAnnotations(in Input, o Object, keys []string, consequence string) (fi
 	if reference.IsGatewayRoute(o.Key()) {
 		findings = checkGatewayAnnotations(keys, consequence)
 	} else {
-		findings = checkIngressAnnotations(findClass(in, o), keys, consequence)
+		findings = checkIngressAnnotations(findRouter(in, o), keys, consequence)
 	}
 
 	for i := range findings {
@@ -62,40 +91,26 @@ func checkAnnotations(in Input, o Object, keys []string, consequence string) (fi
 	return findings
 }
 
-func findClass(in Input, o Object) facts.Fact[facts.IngressClass] {
-	ingress, err := api.Decode[networkingv1.Ingress](o.Object)
-	if err != nil {
-		return facts.Fact[facts.IngressClass]{Unknown: err.Error()}
+func findRouter(in Input, o Object) facts.Fact[facts.Router] {
+	if o.Live.IsZero() {
+		return in.Facts.FindRouter(o.Object, object.Object{})
 	}
-	return in.Facts.FindIngressClass(ingress, o.Live.IsZero())
+	return in.Facts.FindRouter(o.Object, o.Object)
 }
 
-func checkIngressAnnotations(class facts.Fact[facts.IngressClass], keys []string, consequence string) []Finding {
-	reason := class.Unknown
-	if reason == "" && len(class.Value.Controllers) == 0 {
-		reason = describeMissingClass(class.Value)
-	}
-
-	for _, controller := range class.Value.Controllers {
-		ignored := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return protection.ReadsAnnotation(controller, key) })
-		switch {
-		case len(ignored) == 0 || controller == api.IngressController: // admission rejects what Writ's cluster ignores
-		case !protection.IsKnownController(controller):
-			reason = "Writ does not know the controller " + controller
-		case class.Value.Name == render.DefaultClass && len(class.Value.Controllers) > 1:
-			return reportUnmet("name the class of a controller that reads it: the cluster has "+strings.Join(class.Value.Choices, ", "),
-				"it has no class, so %s may serve it and ignore %s; %s", controller, strings.Join(ignored, ", "), consequence)
-		default:
-			return reportUnmet("use that controller's own means, or the class of a controller that reads the annotation; if the Ingress is safe without it, "+hintIgnore,
-				"its controller %s ignores %s, so %s", controller, strings.Join(ignored, ", "), consequence)
-		}
-	}
-
-	if reason == "" {
+func checkIngressAnnotations(router facts.Fact[facts.Router], keys []string, consequence string) []Finding {
+	c := router.Value.Controller
+	ignored := strings.Join(slices.DeleteFunc(slices.Clone(keys), c.Reads), ", ")
+	switch {
+	case ignored == "" || c.Name == api.IngressController: // admission rejects what Writ's cluster ignores
 		return nil
+	case !c.IsKnown():
+		reason := cmp.Or(router.Unknown, "Writ does not know the controller "+c.Name)
+		return reportUnknown(reason, hintController(router.Value), "its controller acts on %s", ignored)
 	}
-	fix := "if you know the controller, or one whose annotations it reads, " + hintController(class.Value)
-	return reportUnknown(reason, fix, "its controller enforces %s", strings.Join(keys, ", "))
+
+	fix := "use that controller's own means, or the class of a controller that reads the annotation; if the Ingress is right without it, " + hintIgnore
+	return reportUnmet(fix, "its controller %s ignores %s, so %s", c.Name, ignored, consequence)
 }
 
 // checkIngressController looks for the class of an Ingress.
@@ -104,29 +119,41 @@ func checkIngressController(in Input, o Object) []Finding {
 		return nil
 	}
 
-	class := findClass(in, o)
-	switch {
-	case !class.IsKnown():
-		return reportUnknown(class.Unknown, "if you know the controller, "+hintController(class.Value), "a controller serves it")
-	case len(class.Value.Controllers) == 0:
-		fix := "install a controller"
-		if len(class.Value.Choices) > 0 {
-			fix = "name one of the classes " + strings.Join(class.Value.Choices, ", ")
-		}
-		return reportUnmet(fix+"; if a controller needs no IngressClass, "+hintController(class.Value), "no controller will serve it: %s", describeMissingClass(class.Value))
-	case class.Value.Name == render.DefaultClass && len(class.Value.Controllers) > 1:
-		return reportUnmet("name one of the classes "+strings.Join(class.Value.Choices, ", "), "it has no class, and only a new Ingress gets the default, so several controllers or none may serve it")
+	switch router := findRouter(in, o); {
+	case router.Value.IsAbsent:
+		return reportUnmet(hintController(router.Value), "no controller will serve it: %s", router.Unknown)
+	case !router.IsKnown():
+		return reportUnknown(router.Unknown, hintController(router.Value), "a controller serves it")
 	}
 	return nil
 }
 
-func describeMissingClass(class facts.IngressClass) string {
-	if class.Name == render.DefaultClass {
-		return "the cluster has no IngressClass"
+func hintController(r facts.Router) string {
+	hint := "if you know the controller, or one whose annotations it reads, " + hintState(fmt.Sprintf("ingressClasses: {%s: CONTROLLER}", r.Class))
+	if r.Name == "" && len(r.Choices) > 0 {
+		return "name one of the classes " + strings.Join(r.Choices, ", ") + "; " + hint
 	}
-	return "the cluster has no IngressClass " + class.Name
+	return hint
 }
 
-func hintController(class facts.IngressClass) string {
-	return hintState(fmt.Sprintf("ingressClasses: {%s: CONTROLLER}", class.Name))
+// checkBackendTypes requires a node port behind an Ingress whose annotation rules out reaching the pods directly.
+func checkBackendTypes(in Input, o Object) []Finding {
+	if !api.Ingress.Is(o.Object) {
+		return nil
+	}
+
+	c := findRouter(in, o).Value
+	if c.Direct.Key == "" {
+		return nil
+	}
+	for _, backend := range reference.ListRouteBackends(o.Object) {
+		service := in.Facts.Get(backend.Target)
+		if !service.IsKnown() {
+			return reportUnknown(service.Unknown, "", "its controller can reach %s", backend.Target)
+		}
+		if !service.Value.IsZero() && !c.CanReach(o.Object, service.Value) {
+			return reportUnmet("give the Service the annotation "+c.Direct.String(), "%s cannot reach %s, which has no node port", c.Name, backend.Target)
+		}
+	}
+	return nil
 }

@@ -42,7 +42,7 @@ func checkIssuer(in Input, o Object) []Finding {
 
 // checkTLSSecrets requires the certificates of an Ingress that asks no issuer for them.
 func checkTLSSecrets(in Input, o Object) (findings []Finding) {
-	if _, isRequested := findIssuer(o); isRequested || !api.Ingress.Is(o.Object) {
+	if _, isRequested := findIssuer(o); isRequested || !api.Ingress.Is(o.Object) || findRouter(in, o).Value.ListenKey != "" {
 		return nil
 	}
 

@@ -23,6 +23,14 @@ const (
 	nginx    = "k8s.io/ingress-nginx"
 	traefik  = "traefik.io/ingress-controller"
 
+	aws = "ingress.k8s.aws/alb"
+
+	// web is the backend of formatIngress, and isolation admits nobody to its pods.
+	web       = `{apiVersion: v1, kind: Service, metadata: {namespace: d, name: web}, spec: {selector: {app: web}, ports: [{port: 80, targetPort: 8080}]}}`
+	webPods   = `{apiVersion: apps/v1, kind: Deployment, metadata: {namespace: d, name: web}, spec: {template: {metadata: {labels: {app: web}}, spec: {containers: [{name: c, ports: [{containerPort: 8080}]}]}}}}`
+	isolation = `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: d, name: web}, spec: {podSelector: {}, policyTypes: [Ingress], ingress: []}}`
+	gke       = `{apiVersion: cloud.google.com/v1, kind: BackendConfig, metadata: {namespace: other, name: c}}`
+
 	admins        = `{apiVersion: v1, kind: Secret, metadata: {namespace: d, name: admins}, data: {auth: YTpi}}`
 	pods          = `{apiVersion: apps/v1, kind: Deployment, metadata: {namespace: d, name: web}, spec: {template: {spec: {priorityClassName: high, containers: [{name: c}]}}}}`
 	route         = `{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {namespace: d, name: web, annotations: {%s}}, spec: {hostnames: [a.shop.example], parentRefs: [{namespace: g, name: edge}]}}`
@@ -39,7 +47,15 @@ const (
 )
 
 func formatIngress(class, annotations string) string {
-	return fmt.Sprintf(`{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {namespace: d, name: web, annotations: {%s}}, spec: {ingressClassName: %s}}`, annotations, class)
+	return fmt.Sprintf(`{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {namespace: d, name: web, annotations: {%s}}, spec: {ingressClassName: %s, `+
+		`rules: [{host: a.example, http: {paths: [{path: /, backend: {service: {name: web, port: {number: 80}}}}]}}]}}`, annotations, class)
+}
+
+// change replaces pairs of texts.
+func change(text string, pairs ...string) string { return strings.NewReplacer(pairs...).Replace(text) }
+
+func withTLS(ingress string) string {
+	return change(ingress, "spec: {", "spec: {tls: [{secretName: admins}], ")
 }
 
 func formatClass(name, controller string, isDefault bool) string {
@@ -163,8 +179,14 @@ func TestEveryNeed(t *testing.T) {
 			list(formatIngress("main", password), byNginx[0], formatClass("other", traefik, true)), list(admins), nil,
 			"Secret admins does not exist, so Traefik",
 		},
-		"passwords":          {list(formatIngress("main", password), byNginx[0]), list(admins), list(strings.Replace(admins, "auth:", "users:", 1)), "has no passwords, so nobody"},
-		"https":              {list(formatIngress("main", `nginx.ingress.kubernetes.io/ssl-redirect: "true"`)), byNginx, byTraefik, "plain HTTP"},
+		"passwords": {list(formatIngress("main", password), byNginx[0]), list(admins), list(strings.Replace(admins, "auth:", "users:", 1)), "has no passwords, so nobody"},
+		"https":     {list(formatIngress("main", `nginx.ingress.kubernetes.io/ssl-redirect: "true"`)), byNginx, byTraefik, "plain HTTP"},
+		"routing":   {list(formatIngress("main", "nginx.ingress.kubernetes.io/rewrite-target: /")), byNginx, byTraefik, "would not be routed as written"},
+		"bypass":    {list(formatIngress("main", password), web, webPods), list(isolation), nil, "every pod can connect to port 8080"},
+		"backend": {
+			list(formatIngress("main", "alb.ingress.kubernetes.io/target-type: instance"), formatClass("main", aws, false)),
+			list(change(web, "spec: {", "spec: {type: NodePort, ")), list(web), "cannot reach Service d/web",
+		},
 		"ingress-controller": {list(formatIngress("main", "")), byNginx, list(formatClass("other", nginx, true)), "name one of the classes other"},
 		"gateway": {
 			list(fmt.Sprintf(route, "")), list(fmt.Sprintf(gateway, everyone), fmt.Sprintf(gatewayClass, "True")),
@@ -175,7 +197,7 @@ func TestEveryNeed(t *testing.T) {
 			list(fmt.Sprintf(gateway, "protocol: HTTP")), "Gateway g/edge serves plain HTTP",
 		},
 		"issuer":         {list(formatIngress("main", "cert-manager.io/cluster-issuer: acme")), list(fmt.Sprintf(issuer, "True")), list(certificate), "ClusterIssuer acme does not exist"},
-		"tls-secret":     {list(strings.Replace(formatIngress("main", ""), "spec: {", "spec: {tls: [{secretName: admins}], ", 1)), list(admins), nil, "until Secret admins exists"},
+		"tls-secret":     {list(withTLS(formatIngress("main", ""))), list(admins), nil, "until Secret admins exists"},
 		"storage-class":  {list(fmt.Sprintf(claim, "")), list(fmt.Sprintf(storageClass, true)), list(fmt.Sprintf(storageClass, false)), "no default StorageClass; name one of the classes fast"},
 		"priority-class": {list(pods), list(`{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: high}}`), nil, "without the PriorityClass high"},
 		PodSecurity: {
@@ -225,6 +247,11 @@ func TestNeighbours(t *testing.T) {
 	saysNginx := render.Facts{IngressClasses: map[string]string{"main": nginx}}
 	accepted := fmt.Sprintf(gatewayClass, "True")
 	routed := list(fmt.Sprintf(route, ""))
+	byAWS := list(formatClass("main", aws, false))
+	guarded := list(protected[0], web, webPods, isolation)
+	open := change(formatIngress("main", ""), "d, name: web", "d, name: open")
+	nodePort := change(web, "spec: {", "spec: {type: NodePort, ")
+	const redirect = `{apiVersion: traefik.io/v1alpha1, kind: Middleware, metadata: {namespace: d, name: auth}, spec: {redirectScheme: {scheme: https}}}`
 
 	for _, c := range []struct {
 		name, need string
@@ -241,7 +268,10 @@ func TestNeighbours(t *testing.T) {
 		{"harmless", "protection", situation{documents: list(formatIngress("other", "nginx.ingress.kubernetes.io/proxy-body-size: 8m")), cluster: both}, "met"},
 		{"no auth-type", "protection", situation{documents: list(formatIngress("main", "nginx.ingress.kubernetes.io/auth-secret: admins")), cluster: both}, "unmet"},
 		{"new without a class", "protection", situation{documents: classless, cluster: both}, "met"},
-		{"old without a class", "protection", situation{documents: classless, cluster: both, exists: true}, "unmet"},
+		{"old without a class", "protection", situation{documents: classless, cluster: both, exists: true}, "unknown"},
+		{"no default class", "protection", situation{documents: classless, cluster: list(formatClass("main", nginx, false))}, "unknown"},
+		{"no default class on GKE", "protection", situation{documents: classless, cluster: list(formatClass("main", nginx, false), gke)}, "unmet"},
+		{"default class on GKE", "protection", situation{documents: classless, cluster: append(both, gke)}, "met"},
 		{"no class at all", "protection", situation{documents: classless}, "unknown"},
 		{"class of the release", "protection", situation{documents: append(protected, formatClass("main", traefik, false)), failure: errForbidden}, "unmet"},
 		{"unknown controller", "protection", situation{documents: protected, cluster: list(formatClass("main", "x.io/y", false))}, "unknown"},
@@ -251,6 +281,31 @@ func TestNeighbours(t *testing.T) {
 		{"Writ's ingress", "protection", situation{documents: protected, isWrit: true}, "met"},
 		{"Traefik on Writ", "protection", situation{documents: protected, cluster: list(formatClass("main", traefik, false)), isWrit: true}, "unmet"},
 		{"on a route", "protection", situation{documents: list(fmt.Sprintf(route, password))}, "unmet"},
+
+		{"password on nginx", "https", situation{documents: list(withTLS(protected[0])), cluster: both}, "met"},
+		{"Middleware", "https", situation{documents: list(withTLS(formatIngress("other", middleware))), cluster: both}, "unmet"},
+		{"Middleware and TLS only", "https", situation{documents: list(withTLS(formatIngress("other", middleware+`, traefik.ingress.kubernetes.io/router.tls: "true"`))), cluster: both}, "met"},
+		{"Middleware that redirects", "https", situation{documents: list(withTLS(formatIngress("other", middleware)), redirect), cluster: both}, "met"},
+		{"certificate alone", "https", situation{documents: list(withTLS(formatIngress("other", ""))), cluster: both}, "met"},
+		{"login on AWS", "https", situation{documents: list(formatIngress("main", "alb.ingress.kubernetes.io/auth-type: oidc")), cluster: byAWS}, "unmet"},
+		{"redirect on AWS", "https", situation{documents: list(formatIngress("main", `alb.ingress.kubernetes.io/auth-type: oidc, alb.ingress.kubernetes.io/ssl-redirect: "443"`)), cluster: byAWS}, "met"},
+		{"no listener on AWS", "https", situation{documents: list(withTLS(formatIngress("main", ""))), cluster: byAWS}, "unmet"},
+
+		{"node port", "bypass", situation{documents: list(protected[0], nodePort, webPods), isWrit: true}, "unmet"},
+		{"no node port", "bypass", situation{documents: list(protected[0], web, webPods), isWrit: true}, "met"},
+		{"node port of another release", "bypass", situation{documents: guarded, cluster: list(change(nodePort, "name: web", "name: side"))}, "unmet"},
+		{"route of another release", "bypass", situation{documents: list(change(nodePort, "name: web", "name: side")), cluster: guarded}, "unmet"},
+		{"node port for another port", "bypass", situation{documents: append(guarded, change(nodePort, "name: web", "name: side", "8080", "9090"))}, "met"},
+		{"host port", "bypass", situation{documents: list(protected[0], web, change(webPods, "8080", "8080, hostPort: 80"), isolation)}, "unmet"},
+		{"policy for everyone", "bypass", situation{documents: list(protected[0], web, webPods, change(isolation, "[]", "[{}]"))}, "unmet"},
+		{"policy for the namespace", "bypass", situation{documents: list(protected[0], web, webPods, change(isolation, "[]", "[{from: [{podSelector: {}}]}]"))}, "unmet"},
+		{"second host", "bypass", situation{documents: append(guarded, change(open, "a.example", "b.example"))}, "unmet"},
+		{"same host and path", "bypass", situation{documents: append(guarded, open)}, "unmet"},
+		{"open path inside", "bypass", situation{documents: append(guarded, change(open, "path: /", "path: /hook"))}, "met"},
+		{"protected path inside", "bypass", situation{documents: list(change(protected[0], "path: /", "path: /admin"), open, web, webPods, isolation)}, "met"},
+		{"protected path of one host", "bypass", situation{documents: list(change(protected[0], "path: /", "path: /admin", "a.example", "b.example"), open, web, webPods, isolation)}, "unmet"},
+		{"unread Middleware", "bypass", situation{documents: list(formatIngress("other", middleware), nodePort, webPods, isolation)}, "unmet"},
+		{"harmless Middleware", "bypass", situation{documents: list(formatIngress("other", middleware), redirect, nodePort, webPods)}, "met"},
 
 		{"deny list", "nginx-on-traefik", situation{documents: list(formatIngress("main", "nginx.ingress.kubernetes.io/denylist-source-range: 192.0.2.0/24")), cluster: both}, "unknown"},
 		{"empty allow list", "nginx-on-traefik", situation{documents: list(formatIngress("main", `nginx.ingress.kubernetes.io/allowlist-source-range: ""`)), cluster: both}, "unmet"},

@@ -56,13 +56,12 @@ func readNginxIngress(in Input, o Object) (*networkingv1.Ingress, []string) {
 		return nil, nil
 	}
 
-	keys, _ := protection.ListRestrictions(o.Meta().Annotations)
-	isNginx := func(controller string) bool { return strings.Contains(controller, "ingress-nginx") }
-	if len(keys) == 0 || !slices.ContainsFunc(findClass(in, o).Value.Controllers, isNginx) {
+	keys := readDemands(o.Object).Access
+	if len(keys) == 0 || !strings.Contains(findRouter(in, o).Value.Name, "ingress-nginx") {
 		return nil, nil
 	}
 
-	ingress, _ := api.Decode[networkingv1.Ingress](o.Object) // findClass has decoded it
+	ingress, _ := api.Decode[networkingv1.Ingress](o.Object) // the server has validated it
 	return ingress, keys
 }
 

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/writ-dev/writ/apply/internal/lower"
+	"github.com/writ-dev/writ/apply/internal/routers"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/builtin"
 	"github.com/writ-dev/writ/cluster/object"
@@ -34,6 +35,8 @@ const (
 	ReasonPortName    = "PortName"
 	ReasonReplaced    = "Replaced"
 	ReasonRemoved     = "Removed"
+	ReasonAddress     = "Address"
+	ReasonCertificate = "Certificate"
 	ReasonRevoked     = "Revoked"
 	ReasonNoReadiness = "NoReadinessCheck"
 	ReasonNoDrain     = "NoDrain"
@@ -223,7 +226,28 @@ func (g gapFinder) findLostRequests(n *node) {
 			hint = "apply in a maintenance window; the new pods have the hook, so this happens once"
 		}
 		g.interrupt(n, ReasonNoDrain, "its old pods may get requests after they have stopped, because they have no preStop hook", hint)
+		return
 	}
+
+	for _, c := range g.listCallersOf(n) {
+		g.findShortDrain(n, c.caller.LiveRouter)
+	}
+}
+
+// findShortDrain reports pods that stop before a load balancer has forgotten them.
+func (g gapFinder) findShortDrain(n *node, router routers.Controller) {
+	isTooShort := func(c corev1.Container) bool {
+		return c.Lifecycle != nil && c.Lifecycle.PreStop != nil && c.Lifecycle.PreStop.Sleep != nil && c.Lifecycle.PreStop.Sleep.Seconds < router.DrainSeconds
+	}
+	if !slices.ContainsFunc(n.running, func(v *version) bool { return v.isReady && slices.ContainsFunc(v.spec.Containers, isTooShort) }) {
+		return
+	}
+
+	hint := "apply in a maintenance window; the new pods drain long enough, so this happens once"
+	if slices.ContainsFunc(n.next.spec.Containers, isTooShort) {
+		hint = fmt.Sprintf("give the pods a grace period of %d seconds, and no shorter preStop sleep than half of that", 2*router.DrainSeconds)
+	}
+	g.interrupt(n, ReasonNoDrain, fmt.Sprintf("its old pods stop too soon for %s, which may send them requests for %d seconds", router.Name, router.DrainSeconds), hint)
 }
 
 // findUnknownCallers reports the objects of unknown kinds that name a changing Service.

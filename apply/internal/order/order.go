@@ -15,6 +15,7 @@
 package order
 
 import (
+	"github.com/writ-dev/writ/apply/internal/routers"
 	"github.com/writ-dev/writ/cluster/object"
 )
 
@@ -42,6 +43,9 @@ type Change struct {
 	LeftBy string
 	// IsProvisioned marks a workload that the server writes for an instance.
 	IsProvisioned bool
+
+	// LiveRouter serves the live form of a route, and Router the desired form.
+	LiveRouter, Router routers.Controller
 
 	// IsLeftOver says that an earlier apply has deferred the deletion of a pruned object.
 	IsLeftOver bool

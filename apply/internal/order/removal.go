@@ -17,6 +17,7 @@ func (g gapFinder) findRemovals() {
 		}
 		if n.IsWritten {
 			g.findRemovedHosts(n)
+			g.findLostAddress(n)
 			g.findDeadBackends(n)
 			g.findStoppedJob(n)
 		}

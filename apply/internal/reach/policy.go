@@ -268,6 +268,9 @@ func (s State) isUnmanaged(a access.Admission, withNeighbours bool) bool {
 func (c *comparison) describeSource(x access.Admission) plan.Access {
 	a := plan.Access{Target: fmt.Sprintf("%s/%s/%s:%d", x.Backend.Namespace, x.Backend.Kind, x.Backend.Name, x.Port), Unmanaged: true, Pos: c.origins[x.Policy].Pos}
 	a.Namespace, a.Consumer = x.DescribeSource()
+	if a.Namespace == lower.PredictedRouter {
+		a.Namespace, a.Consumer = "", "the controller of its route"
+	}
 	if x.Protocol != "TCP" {
 		a.Protocol = x.Protocol
 	}

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 
+	"github.com/writ-dev/writ/apply/internal/routers"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/protection"
@@ -61,20 +62,10 @@ func compareServices(old, new *corev1.Service) []string {
 	if old.Spec.Type != corev1.ServiceTypeLoadBalancer || new.Spec.Type != old.Spec.Type {
 		return out
 	}
-	if isInternal(old) && !isInternal(new) {
+	if routers.IsInternal(old.Annotations) && !routers.IsInternal(new.Annotations) {
 		out = append(out, "no longer asks for an internal load balancer")
 	}
 	return append(out, compareSources(old.Spec.LoadBalancerSourceRanges, new.Spec.LoadBalancerSourceRanges)...)
-}
-
-// isInternal recognizes the annotations by which clouds keep a load balancer private.
-func isInternal(s *corev1.Service) bool {
-	for name, value := range s.Annotations {
-		if strings.Contains(name, "load-balancer") && (strings.EqualFold(value, "internal") || strings.HasSuffix(name, "-internal") && value != "false") {
-			return true
-		}
-	}
-	return false
 }
 
 // compareSources compares two allowlists of CIDRs. An empty one allows everything.

@@ -7,20 +7,15 @@ import (
 	"github.com/writ-dev/writ/cluster/object"
 )
 
-// CheckIssuers warns of the Ingresses that lose their automatic certificates. isWrit says that
-// the cluster is Writ's, where the redirect to HTTPS ends with them.
-func CheckIssuers(changes []Change, isWrit bool) (warnings []string) {
+// CheckIssuers warns of the Ingresses that lose their automatic certificates.
+func CheckIssuers(changes []Change) (warnings []string) {
 	for _, c := range changes {
 		isUpdatedIngress := c.Action == Update && c.hasKind(api.Ingress)
 		if !isUpdatedIngress || !requestsCertificates(c.Live) || requestsCertificates(c.Result) {
 			continue
 		}
 
-		warning := c.Key.String() + " loses its issuer, so its certificates are no longer renewed"
-		if isWrit {
-			warning += ", and HTTP is redirected to HTTPS only with the annotation nginx.ingress.kubernetes.io/ssl-redirect"
-		}
-		warnings = append(warnings, warning)
+		warnings = append(warnings, c.Key.String()+" loses its issuer, so its certificates are no longer renewed")
 	}
 	return warnings
 }

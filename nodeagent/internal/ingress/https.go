@@ -50,19 +50,14 @@ func (c *config) answerChallenge(w http.ResponseWriter, host, path string) bool 
 	return true
 }
 
-// requiresHTTPS reports whether a request over HTTP is redirected. An automatic certificate
-// causes that only once this node has it.
+// requiresHTTPS reports whether a request over HTTP is redirected. A certificate causes that
+// only once this node has it.
 func (c *config) requiresHTTPS(host string, guards []*guard) bool {
 	return slices.ContainsFunc(guards, func(g *guard) bool {
-		switch g.rules.Redirect {
-		case protection.RedirectAlways:
-			return true
-		case protection.RedirectIfTLS:
-			return c.findCertificate(host) != nil
-		case protection.RedirectIfAutomatic:
-			return c.thumbprints[host] != "" && isValidFor(c.findCertificate(host), host)
+		if g.rules.Redirect != protection.RedirectIfTLS {
+			return g.rules.Redirect == protection.RedirectAlways
 		}
-		return false
+		return c.findCertificate(host) != nil
 	})
 }
 

@@ -63,7 +63,7 @@ import (
 	gracePeriod?: #Seconds
 	// labels are added to every document.
 	labels: [string]: string
-	// compat keeps the shape of imported objects. Jsonnet has no equivalent.
+	// compat keeps the shape of imported objects. Jsonnet has only its field service.
 	compat?: #Compat
 
 	// _kind is that of the workload's own document.

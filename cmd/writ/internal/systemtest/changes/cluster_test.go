@@ -54,11 +54,11 @@ func startCluster(ctx context.Context, j *judge, seed uint64) (*cluster, error) 
 		return nil, err
 	}
 
-	for _, text := range []string{
+	for _, text := range append([]string{
 		`{"apiVersion":"v1","kind":"Node","metadata":{"name":"node","labels":{"kubernetes.io/hostname":"node"}},"status":{"conditions":[{"type":"Ready","status":"True"}]}}`,
 		`{"apiVersion":"v1","kind":"Service","metadata":{"name":"kube-dns","namespace":"kube-system"},"spec":{"selector":{"k8s-app":"kube-dns"},"ports":[{"port":53,"protocol":"UDP"}]}}`,
-	} {
-		o, err := object.Parse([]byte(text))
+	}, j.router.listObjects()...) {
+		o, err := parseDocument(text)
 		if err != nil {
 			return nil, err
 		}
@@ -80,6 +80,16 @@ func startCluster(ctx context.Context, j *judge, seed uint64) (*cluster, error) 
 		return nil, err
 	}
 	c.tasks.Go(func() { c.runPods(ctx, events) })
+
+	kind := api.Ingress
+	if j.router.isGateway {
+		kind = httpRoute
+	}
+	routes, err := c.client.Watch(ctx, kind, c.store.View().Revision(), api.ListOptions{Namespace: namespace})
+	if err != nil {
+		return nil, err
+	}
+	c.tasks.Go(func() { j.router.serve(ctx, c.client, routes) })
 	return c, nil
 }
 

@@ -22,6 +22,9 @@ import (
 type judge struct {
 	// writesOneByOne adds the states that Kubernetes would have during a transaction.
 	writesOneByOne bool
+	router         router
+	// addresses has the public address of each host after the last success.
+	addresses map[string]string
 	// isAnnounced says that a plan has listed an interruption since the last success.
 	isAnnounced bool
 	// forbidsCycles says that neither the running nor the desired version has a cycle of calls.
@@ -154,7 +157,7 @@ func listSteps(before, after []object.Object, random *rand.Rand) (steps [][]obje
 		switch {
 		case final[k].IsZero():
 			return 2
-		case k.Kind == api.Ingress.Kind:
+		case k.Kind == api.Ingress.Kind, k.Kind == httpRoute.Kind:
 			return 1
 		}
 		return 0
@@ -201,7 +204,9 @@ func (j *judge) check(s *state) {
 		j.notePortNames(s)
 	}
 
+	s.router = j.router
 	j.checkAccess(s)
+	j.checkRoutes(s)
 	if j.isAnnounced {
 		return
 	}
@@ -229,22 +234,20 @@ func (j *judge) check(s *state) {
 }
 
 func (j *judge) checkHost(s *state, host string) {
-	hasRoute := false
-	for _, route := range s.routes {
-		rule := route.Spec.Rules[0]
-		if rule.Host != host {
+	hasAddress := false
+	for _, to := range s.routes {
+		if to.host != host {
 			continue
 		}
 
-		hasRoute = true
-		backend := rule.HTTP.Paths[0].Backend.Service
-		if why := s.explainFailure(nil, address{backend.Name, backend.Port.Number}, map[*corev1.Pod]bool{}); why != "" {
+		hasAddress = hasAddress || j.router.findAddress(to) == j.addresses[host]
+		if why := s.explainFailure(nil, to.address, map[*corev1.Pod]bool{}); why != "" {
 			j.report("a request to %s fails: %s", host, why)
 		}
 	}
 
-	if !hasRoute {
-		j.report("%s has no route", host)
+	if !hasAddress {
+		j.report("%s has no route at its public address", host)
 	}
 }
 
@@ -278,6 +281,12 @@ func (j *judge) checkResult(view store.Snapshot, p Project) {
 	j.checkInstances(view, p)
 	j.reset(p)
 	s := readState(view)
+	j.addresses = map[string]string{}
+	for _, to := range s.routes {
+		if to.path == "/" {
+			j.addresses[to.host] = j.router.findAddress(to)
+		}
+	}
 	j.check(s)
 
 	for _, o := range listObjects(view) {

@@ -23,6 +23,9 @@ var mistakes = []mistake{
 	{"a pod has ended once its grace period is over", "run/drain.go", "podstate.IsOverdue(pod, time.Now())", "podstate.IsOverdue(pod, time.Now().Add(time.Minute))"},
 	{"a hook starts before its needs are met", "order/hook.go", "p.addNeeds(h)", "_ = h"},
 	{"old pods lose what they use with the commit", "order/schedule/need.go", "l.deletions.postpone(items[d.Key], whenReady)", ""},
+	{"a route loses its address without consent", "order/removal.go", "g.findLostAddress(n)", ""},
+	{"a renamed route overlaps with the old one", "desired/desired.go", " p.keepRouteNames,", ""},
+	{"the backends of routes are open", "lower/route.go", "b.admit(p, peers,", "b.admit(p, nil,"},
 	{"a consumer moves to other data without consent", "custody/custody.go", "!store.mayHaveData || len(successors) == 0", "store.mayHaveData || len(successors) == 0"},
 	{"a renamed consumer needs consent to keep its data", "custody/matching.go", "s.Store.id != store.id", "(s.Store.id != store.id || s.consumer != use.consumer)"},
 }

@@ -42,13 +42,16 @@ const (
 )
 
 // TestModel applies generated sequences with the real planner, store and controllers and a fake
-// clock. Pods become ready in random order. It checks five invariants after every write:
+// clock. Pods become ready in random order. The routes have one of several controllers.
+// It checks these invariants after every write:
 //
 //  1. Requests that succeeded keep succeeding, unless the plan lists an interruption.
 //  2. No connection is allowed that no version declares.
 //  3. After a success, exactly the desired objects and access remain, and sync finds no drift.
 //  4. An apply needs consent if it leaves data behind, and only then. A refused apply writes nothing.
 //  5. No server stops and no claim is deleted unless a version asks for that.
+//  6. A host keeps its public address, unless the plan lists an interruption.
+//  7. Only its controller gets to the backend of a route, and no plan publishes a protected one.
 func TestModel(t *testing.T) {
 	count := *sequenceCount
 	var cases []modelCase
@@ -138,6 +141,7 @@ func testCase(t *testing.T, c modelCase) {
 type session struct {
 	*cluster
 	target apply.Target
+	router router
 	// polls makes it drive an apply as sync does: by planning again until nothing is pending.
 	polls bool
 	// last is the version of the latest commit.
@@ -205,7 +209,8 @@ func scale(ctx context.Context, c api.Client, deployment object.Object) error {
 func runSession(t *testing.T, seed uint64, use func(context.Context, *session)) (violation, log string) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &session{target: []apply.Target{apply.Writ, apply.Kube}[seed%2], polls: seed%4 >= 2, unavoidable: map[string]bool{}}
-		j := &judge{writesOneByOne: s.target == apply.Kube, declared: map[[2]string]bool{}, claims: map[int]object.Key{}, scaled: map[int]bool{}}
+		s.router = chooseRouter(s.target, seed)
+		j := &judge{router: s.router, writesOneByOne: s.target == apply.Kube, declared: map[[2]string]bool{}, claims: map[int]object.Key{}, scaled: map[int]bool{}}
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 
@@ -264,7 +269,7 @@ func (s *session) runCommit(ctx context.Context, next Commit) {
 
 	err := s.deploy(ctx, s.client, commit)
 	s.rivals.Wait()
-	time.Sleep(time.Minute) // the stopping pods end
+	time.Sleep(s.findTimeout() / 2) // the stopping pods end
 	synctest.Wait()
 
 	s.withJudge(func(j *judge) {
@@ -280,12 +285,13 @@ func (s *session) runCommit(ctx context.Context, next Commit) {
 	if release, exists := s.store.View().Get(api.ReleaseKind.Key(namespace, commit.Project.FormatRelease())); exists && err == nil && !commit.Project.IsBroken() {
 		s.goodRevision = decode[api.Release](release).Spec.Revision
 		s.checkRepair(ctx, commit.Project)
+		s.checkBypass(ctx, commit.Project)
 	}
 }
 
 // checkRepair requires that sync's correction of drift finds nothing to do after a successful apply.
 func (s *session) checkRepair(ctx context.Context, p Project) {
-	bundle, err := buildBundle(p)
+	bundle, err := s.buildBundle(p)
 	var plan *apply.Plan
 	if err == nil {
 		plan, err = apply.ComputeRepair(ctx, s.client, bundle, apply.Options{Release: p.FormatRelease(), Target: s.target, TrustHistory: true})
@@ -359,11 +365,19 @@ func (s *session) startRival(ctx context.Context, commit *attempt) {
 
 const applyTimeout = 2 * time.Minute
 
+// findTimeout allows for the pods that take their whole grace period behind a slow router.
+func (s *session) findTimeout() time.Duration {
+	if s.router.drain > 0 {
+		return 3 * applyTimeout
+	}
+	return applyTimeout
+}
+
 func (s *session) deploy(ctx context.Context, c api.Client, commit *attempt) error {
 	polls := s.polls && !commit.IsRollback
-	deadline := time.Now().Add(applyTimeout)
+	deadline := time.Now().Add(s.findTimeout())
 	if !commit.Project.IsBroken() { // a blocking apply has the timeout for each of its waits
-		deadline = deadline.Add(applyTimeout)
+		deadline = deadline.Add(s.findTimeout())
 	}
 
 	for pause := time.Second; ; pause += time.Second {
@@ -420,7 +434,7 @@ func (s *session) applyOnce(ctx context.Context, c api.Client, commit *attempt, 
 	// Sync has a driver of its own for canaries, and a canary cannot move to other data.
 	options.SkipCanaries = polls || commit.consent != ConsentUnneeded
 
-	bundle, err := buildBundle(commit.Project)
+	bundle, err := s.buildBundle(commit.Project)
 	if err != nil {
 		return err
 	}
@@ -439,7 +453,7 @@ func (s *session) applyOnce(ctx context.Context, c api.Client, commit *attempt, 
 	}
 	s.noteInterruptions(plan)
 
-	runOptions := apply.CommitOptions{Timeout: applyTimeout, Metrics: silentMetrics{}}
+	runOptions := apply.CommitOptions{Timeout: s.findTimeout(), Metrics: silentMetrics{}}
 	if polls {
 		runOptions.Deadline = time.Now()
 	}
@@ -507,6 +521,9 @@ func (s *session) noteInterruptions(plan *apply.Plan) {
 
 // noteSettings adds the interruptions that a version allows.
 func (s *session) noteSettings(commit Commit, history History) {
+	if history.dropsRoute() && s.router.hasOwnAddresses {
+		s.unavoidable["Address"] = true
+	}
 	if history.HasRestart() {
 		s.unavoidable["Restart"] = true
 	}
@@ -544,15 +561,21 @@ func (silentMetrics) QueryPrometheus(context.Context, string, string, url.Values
 
 func (silentMetrics) ListAlerts(context.Context, string) ([]api.Alert, error) { return nil, nil }
 
-func buildBundle(p Project) (*render.Bundle, error) {
-	chart, manifests := p.Format(Pods{Container: `image: "app:1"`, Spec: "nodeName: node", DrainSeconds: 2, ChartLabels: "app.kubernetes.io/instance: app"})
-	ofChart, chartErr := parseDocuments(chart)
-	others, err := parseDocuments(manifests)
+func (s *session) buildBundle(p Project) (*render.Bundle, error) {
+	pods := Pods{Container: `image: "app:1"`, Spec: "nodeName: node", DrainSeconds: 2, ChartLabels: "app.kubernetes.io/instance: app"}
+	if s.router.drain > 0 {
+		pods.DrainSeconds = 0 // the default must be long enough
+	}
+
+	chart, manifests := p.Format(pods)
+	ofChart, chartErr := s.parseDocuments(chart)
+	others, err := s.parseDocuments(manifests)
 	if err := cmp.Or(chartErr, err); err != nil {
 		return nil, err
 	}
 
 	bundle := render.FromObjects(slices.Concat(ofChart, others))
+	bundle.Kubernetes = s.router.buildSettings()
 	if p.IsChart {
 		bundle.Charts = []render.RenderedChart{{Name: "chart"}}
 		for _, o := range ofChart {
@@ -563,7 +586,7 @@ func buildBundle(p Project) (*render.Bundle, error) {
 	return bundle.Bind(nil)
 }
 
-func parseDocuments(documents string) (objects []object.Object, _ error) {
+func (s *session) parseDocuments(documents string) (objects []object.Object, _ error) {
 	for text := range strings.SplitSeq(documents, "\n---\n") {
 		if strings.TrimSpace(text) == "" {
 			continue
@@ -572,18 +595,24 @@ func parseDocuments(documents string) (objects []object.Object, _ error) {
 			text = strings.Replace(text, "metadata: {", "metadata: {namespace: "+namespace+", ", 1)
 		}
 
-		encoded, err := yaml.YAMLToJSON([]byte(text))
-		if err != nil {
-			return nil, err
+		o, err := parseDocument(text)
+		if err == nil {
+			o, err = s.router.adapt(o)
 		}
-
-		o, err := object.Parse(encoded)
 		if err != nil {
 			return nil, err
 		}
 		objects = append(objects, o)
 	}
 	return objects, nil
+}
+
+func parseDocument(text string) (object.Object, error) {
+	encoded, err := yaml.YAMLToJSON([]byte(text))
+	if err != nil {
+		return object.Object{}, err
+	}
+	return object.Parse(encoded)
 }
 
 // safeLog collects the output of applies that run at the same time.

@@ -24,11 +24,12 @@ type state struct {
 	pods         []*corev1.Pod
 	services     map[string]*corev1.Service
 	offers       map[string]*api.Offer
-	routes       []*networkingv1.Ingress
+	routes       []route
 	dependencies []*api.Dependency
 	policies     []*networkingv1.NetworkPolicy
 	// owners has the ReplicaSets and the Deployments by UID.
 	owners map[string]object.Object
+	router router
 	// isUnknown, if set, reports whether the network has yet to learn a port's name.
 	isUnknown func(portName) bool
 }
@@ -37,7 +38,7 @@ type state struct {
 type portName struct{ service, name string }
 
 // stateKinds are the kinds that a state is made of.
-var stateKinds = []api.Kind{api.Pod, api.ReplicaSet, api.Deployment, api.Service, api.OfferKind, api.Ingress, api.DependencyKind, api.NetworkPolicy}
+var stateKinds = []api.Kind{api.Pod, api.ReplicaSet, api.Deployment, api.Service, api.OfferKind, api.Ingress, httpRoute, api.DependencyKind, api.NetworkPolicy}
 
 func listObjects(view store.Snapshot) (objects []object.Object) {
 	for _, kind := range stateKinds {
@@ -60,8 +61,8 @@ func buildState(objects []object.Object) *state {
 			s.services[o.Name()] = decode[corev1.Service](o)
 		case api.OfferKind.Kind:
 			s.offers[o.Name()] = decode[api.Offer](o)
-		case api.Ingress.Kind:
-			s.routes = append(s.routes, decode[networkingv1.Ingress](o))
+		case api.Ingress.Kind, httpRoute.Kind:
+			s.routes = append(s.routes, readRoute(o))
 		case api.DependencyKind.Kind:
 			s.dependencies = append(s.dependencies, decode[api.Dependency](o))
 		case api.NetworkPolicy.Kind:
@@ -238,7 +239,8 @@ func declaresPort(d *api.Dependency, port corev1.ServicePort) bool {
 func (s *state) admits(from, to *corev1.Pod, listener *corev1.ContainerPort) bool {
 	return slices.ContainsFunc(s.policies, func(p *networkingv1.NetworkPolicy) bool {
 		return selects(&p.Spec.PodSelector, to) && slices.ContainsFunc(p.Spec.Ingress, func(rule networkingv1.NetworkPolicyIngressRule) bool {
-			return hasPeer(rule.From, from) && hasPort(rule.Ports, listener)
+			isRouter := from == nil && slices.ContainsFunc(rule.From, s.router.isPeer)
+			return (isRouter || hasPeer(rule.From, from)) && hasPort(rule.Ports, listener)
 		})
 	})
 }

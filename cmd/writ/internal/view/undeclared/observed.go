@@ -11,7 +11,6 @@ import (
 	"github.com/writ-dev/writ/cluster/client"
 	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
-	"github.com/writ-dev/writ/render"
 )
 
 // Scope selects the Observations to read.
@@ -148,14 +147,8 @@ func (a *adviser) addCoverage() {
 
 // predictEnforcement replaces the release's live policies with those of its source.
 func (a *adviser) predictEnforcement() {
-	settings := a.project.getSettings()
-	if len(a.routers) > 0 {
-		// Once a router is named, the backends of routes no longer admit every source.
-		settings = *settings.Override(&render.Kubernetes{Callers: map[string]render.Caller{"": {Routes: true, Namespace: "-"}}})
-	}
-
 	b := a.project.bundle.WithDocuments(a.project.bundle.Documents)
-	b.Kubernetes = &settings
+	b.Kubernetes = new(a.project.getSettings())
 	a.LiveAccess = a.PredictEnforced(b, a.project.release)
 	a.services = nil
 }

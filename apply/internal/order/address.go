@@ -1,0 +1,107 @@
+package order
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	networkingv1 "k8s.io/api/networking/v1"
+
+	"github.com/writ-dev/writ/apply/internal/facts"
+	"github.com/writ-dev/writ/apply/internal/routers"
+	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/reference"
+)
+
+// findLostAddress reports a route, a Gateway or a Service whose clients no longer get an answer
+// at the public address that they know.
+func (g gapFinder) findLostAddress(n *node) {
+	hasAddress := n.is(api.Service) || reference.IsRoute(n.Key) || n.Key.Group == reference.GatewayGroup
+	if !hasAddress || n.Live.IsZero() {
+		return
+	}
+
+	hosts := reference.ListRouteHosts(n.Live)
+	successors := slices.DeleteFunc(slices.Clone(g.nodes), func(next *node) bool {
+		takesHost := reference.IsRoute(n.Key) && reference.IsRoute(next.Key) && mayShareHost(hosts, reference.ListRouteHosts(next.Desired))
+		return next.Desired.IsZero() || (next != n && !takesHost)
+	})
+	if len(successors) == 0 && len(hosts) > 0 {
+		return // see findRemovedHosts
+	}
+
+	i := Interruption{Key: n.Key, Reason: ReasonAddress, Hosts: hosts, Hint: hintKeepAddress(n)}
+	address := routers.ReadAddress(n.Live)
+	keepsAddress := func(next *node) bool {
+		requested := reference.Node{Value: next.Desired.Tree()}.Text("spec.loadBalancerIP")
+		isMoved := next.IsReplaced || (requested != "" && requested != address && requested != reference.Node{Value: n.Live.Tree()}.Text("spec.loadBalancerIP"))
+		return !isMoved && next.Router.IdentifyAddress(next.Desired) == n.LiveRouter.IdentifyAddress(n.Live)
+	}
+
+	switch secret := findReissued(n, successors); {
+	case address != "" && !slices.ContainsFunc(successors, keepsAddress):
+		i.Why = "its clients lose their public address, " + address
+	case !slices.ContainsFunc(n.liveCalls, g.isAnswered):
+		return
+	case n.MakesWayFor.Name != "":
+		i.Reason = ReasonNoOverlap
+		i.Why = "it is deleted before its controller accepts " + n.MakesWayFor.String()
+	case secret != "" && g.IsKubernetes: // Writ's cluster copies the certificate
+		i.Reason = ReasonCertificate
+		i.Why = "its hosts have no certificate until a new Secret is issued"
+		i.Hint = fmt.Sprintf("keep the name of the Secret; in an app, write ingress: tls: secret: %q", secret)
+	default:
+		return
+	}
+	g.addInterruption(i, nil)
+}
+
+func hintKeepAddress(n *node) string {
+	const keep = "keep the object and its name"
+	switch {
+	case !n.isDeleted():
+		return "add a second object for the new address, and remove this one when the DNS records have moved"
+	case n.is(api.Service):
+		return fmt.Sprintf("%s; in an app, write compat: {service: %q}", keep, strings.TrimSuffix(n.Key.Name, "-public"))
+	case n.is(api.Ingress):
+		return fmt.Sprintf("%s; in an app, write ingress: name: %q", keep, n.Key.Name)
+	}
+	return keep
+}
+
+// findReissued returns a Secret of a live Ingress whose hosts move to one that an issuer has yet to fill, or "".
+func findReissued(old *node, successors []*node) string {
+	live := decode[networkingv1.Ingress](api.Ingress, old.Live)
+	if live == nil {
+		return ""
+	}
+
+	for _, n := range successors {
+		next := decode[networkingv1.Ingress](api.Ingress, n.Desired)
+		if next == nil || (n != old && !n.isCreated()) {
+			continue
+		}
+
+		for _, requested := range api.ListRequestedTLS(next) {
+			i := slices.IndexFunc(live.Spec.TLS, func(t networkingv1.IngressTLS) bool { return mayShareHost(t.Hosts, requested.Hosts) })
+			if i >= 0 && live.Spec.TLS[i].SecretName != requested.SecretName {
+				return live.Spec.TLS[i].SecretName
+			}
+		}
+	}
+	return ""
+}
+
+// FindRouters sets who serves a route.
+func (c *Change) FindRouters(cluster *facts.Set) {
+	if !reference.IsRoute(c.Key) {
+		return
+	}
+
+	if !c.Live.IsZero() {
+		c.LiveRouter = cluster.FindRouter(c.Live, c.Live).Value.Controller
+	}
+	if !c.Desired.IsZero() {
+		c.Router = cluster.FindRouter(c.Desired, c.Live).Value.Controller
+	}
+}
