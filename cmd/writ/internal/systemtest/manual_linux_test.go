@@ -98,7 +98,7 @@ func TestTutorialHasNoUntestedOutput(t *testing.T) {
 var tutorials = map[string]string{"tutorial": "my-cluster", "tutorial-macos-windows": "kind-kind"}
 
 // routesGuide continues the tutorial before its clean-up. The README's example follows it.
-const routesGuide = "kubernetes-routes"
+const routesGuide = "routes"
 
 var tutorialImages = []standIn{{"python.tar", "library/python:3.13-slim", v1.Config{Env: []string{standInPath}}}}
 
