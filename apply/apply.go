@@ -81,6 +81,8 @@ type CommitOptions struct {
 	// NetworkDelay is how long a Kubernetes cluster may take to enforce a policy or to move a
 	// Service. A negative value means none.
 	NetworkDelay time.Duration
+	// AllowsSelfSigned reports an Ingress whose TLS Secret is missing as not verified, instead of waiting.
+	AllowsSelfSigned bool
 	// Patience is how long to keep trying to learn the outcome of a commit whose
 	// response was lost. Zero means 30 seconds.
 	Patience time.Duration
@@ -212,7 +214,7 @@ func (r *Run) start(ctx context.Context, p *Plan) {
 	options := run.Options{
 		KeepRevisions: o.KeepRevisions, Patience: o.Patience, Timeout: o.Timeout, Settle: o.Settle, NetworkDelay: o.NetworkDelay,
 		NoWait: o.NoWait, Deadline: o.Deadline, Progress: o.Progress, Report: o.Report, Metrics: o.Metrics,
-		CanaryObservedAt: o.CanaryObservedAt, ResumeHint: p.formatResumeHint(), FormatRetryHint: o.FormatRetryHint,
+		CanaryObservedAt: o.CanaryObservedAt, ResumeHint: p.formatResumeHint(), FormatRetryHint: o.FormatRetryHint, AllowsSelfSigned: o.AllowsSelfSigned,
 	}
 	if o.Rollback != nil {
 		options.RollBack, options.RollBackAfter = r.rollBack, o.Rollback.NotBefore

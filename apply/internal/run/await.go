@@ -90,6 +90,7 @@ func (s *awaitStep) close() {
 // await returns a step that also notes what later steps need of the statuses.
 func (r *session) await(goal wait.Goal, timeout time.Duration) *awaitStep {
 	goal.Settle = r.options.Settle
+	goal.AllowsSelfSigned = r.options.AllowsSelfSigned
 	unblock := newUnblocker(r)
 
 	observe := func(ctx context.Context, result wait.Result) {

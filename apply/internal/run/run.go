@@ -21,7 +21,7 @@ import (
 type Options struct {
 	journal.Options
 	Timeout, Settle, NetworkDelay time.Duration
-	NoWait                        bool
+	NoWait, AllowsSelfSigned      bool
 	Deadline                      time.Time
 	Progress                      func(Progress)
 	Report                        func(context.Context, *Result)

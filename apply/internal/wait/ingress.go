@@ -141,6 +141,8 @@ func (e *evaluator) evaluateCertificates(ctx context.Context, in *networkingv1.I
 		case i >= 0 && isRequested && hasCertManager:
 			e.recheckAt(time.Now().Add(pollPeriod))
 			return awaitCertificate(entry.Hosts[i], "'kubectl describe certificate "+entry.SecretName+"' shows its state")
+		case stored.IsZero() && e.goal.AllowsSelfSigned:
+			doubt = converge.Unverified("it has a self-signed certificate until Secret " + entry.SecretName + " exists")
 		case stored.IsZero():
 			e.recheckAt(time.Now().Add(pollPeriod))
 			return converge.Status{State: converge.Stuck, Reason: reasonNoCertificate, Message: "Secret " + entry.SecretName + ", with its certificate, does not exist"}

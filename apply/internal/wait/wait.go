@@ -40,6 +40,8 @@ type Goal struct {
 	// Settle is how long a container without a probe must have run to count as ready,
 	// unless its workload has [api.AnnotationSettle].
 	Settle time.Duration
+	// AllowsSelfSigned makes a missing TLS Secret a doubt instead of a reason to wait.
+	AllowsSelfSigned bool
 
 	// Spreading lists the Dependencies in Done that also wait for their nodes, for
 	// NodePatience or until Deadline.

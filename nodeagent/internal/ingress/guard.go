@@ -19,8 +19,9 @@ import (
 
 // guard enforces the protections of one Ingress.
 type guard struct {
-	rules protection.Rules
-	users protection.Users
+	rules  protection.Rules
+	users  protection.Users
+	hasTLS bool
 	// hashing admits one check at a time, so that guessing cannot take all of a node's CPUs.
 	hashing chan struct{}
 	// verified has the digest of each user's last correct password, because a hash is slow.
@@ -32,7 +33,7 @@ func buildGuards(list []*networkingv1.Ingress, get SecretGetter) (map[*networkin
 	var warnings []Warning
 	for _, in := range list {
 		rules, _ := protection.Read(in) // admission and the health checks report the problems
-		g := &guard{rules: rules, hashing: make(chan struct{}, 1)}
+		g := &guard{rules: rules, hasTLS: len(in.Spec.TLS) > 0, hashing: make(chan struct{}, 1)}
 		guards[in] = g
 		if rules.BasicAuth == nil || rules.BasicAuth.Secret == "" {
 			continue

@@ -50,14 +50,17 @@ func (c *config) answerChallenge(w http.ResponseWriter, host, path string) bool 
 	return true
 }
 
-// requiresHTTPS reports whether a request over HTTP is redirected. A certificate causes that
-// only once this node has it.
+// requiresHTTPS reports whether a request over HTTP is redirected. A certificate causes that only
+// once this node has it. It must be valid for the host, unless the Ingress itself supplies it.
 func (c *config) requiresHTTPS(host string, guards []*guard) bool {
 	return slices.ContainsFunc(guards, func(g *guard) bool {
 		if g.rules.Redirect != protection.RedirectIfTLS {
 			return g.rules.Redirect == protection.RedirectAlways
 		}
-		return c.findCertificate(host) != nil
+
+		pair := c.findCertificate(host)
+		isSupplied := pair != nil && g.hasTLS && c.thumbprints[host] == ""
+		return isSupplied || isValidFor(pair, host)
 	})
 }
 

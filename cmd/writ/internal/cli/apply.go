@@ -56,7 +56,7 @@ An object is ready when:
   Job              it is complete or suspended
   claim            it is bound, or waits for its first consumer
   LoadBalancer     it has an address
-  Ingress          none of its hosts is denied
+  route            a controller has accepted it, and its certificates exist
   Dependency       it is granted on the nodes, and its instance is ready
   CRD              it is established
   custom resource  its status is current, it is not Reconciling or Stalled, and it is Ready

@@ -201,6 +201,8 @@ type Options struct {
 	Accept []string
 	// FailsOnCrashLoop ends the wait before its timeout if a workload keeps crashing.
 	FailsOnCrashLoop bool
+	// AllowsSelfSigned is for a developer's cluster, which lacks the certificates of production.
+	AllowsSelfSigned bool
 	// HidePlan prints neither the plan nor the result of a deletion.
 	HidePlan bool
 }

@@ -84,7 +84,7 @@ func (c *Change) Commit(ctx context.Context, o Options) (uint64, error) {
 	c.follow(c.Plan)
 	options := apply.CommitOptions{
 		Bundle: c.bundle, Server: c.server, KeepRevisions: o.KeepRevisions, Accept: slices.Concat(o.Accept, c.answered), Command: c.formatCommand(),
-		Timeout: max(o.Timeout, time.Nanosecond), NoWait: o.NoWait, Settle: settle, NetworkDelay: networkDelay,
+		Timeout: max(o.Timeout, time.Nanosecond), NoWait: o.NoWait, Settle: settle, NetworkDelay: networkDelay, AllowsSelfSigned: o.AllowsSelfSigned,
 		Progress: func(p apply.Progress) { c.showProgress(ctx, p) }, Report: c.reportPhase,
 	}
 	if o.RollbackOnFailure {

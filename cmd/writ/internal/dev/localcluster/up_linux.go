@@ -274,7 +274,7 @@ func (w *watcher) commitEnvironment(ctx context.Context, p *project.Project, e p
 	change.Plan.Print(ui.Out, ui.Color)
 	fmt.Fprintln(ui.Out)
 
-	options := deploy.Options{Timeout: o.Timeout, FailsOnCrashLoop: o.Command != nil, Accept: o.Accept}
+	options := deploy.Options{Timeout: o.Timeout, FailsOnCrashLoop: o.Command != nil, AllowsSelfSigned: true, Accept: o.Accept}
 	change.UploadImages(ctx, e.Spec.Name)
 	if o.restriction != nil {
 		return nil, commitWithoutPods(ctx, ui, change, options)

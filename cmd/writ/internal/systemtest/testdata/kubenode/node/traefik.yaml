@@ -48,7 +48,7 @@ metadata: {name: traefik, namespace: traefik}
 spec:
   clusterIP: 10.96.0.11
   selector: {app.kubernetes.io/name: traefik}
-  ports: [{name: web, port: 80, targetPort: 8000}]
+  ports: [{name: web, port: 80, targetPort: 8000}, {name: websecure, port: 443, targetPort: 8443}]
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -69,8 +69,10 @@ spec:
         - --global.checkNewVersion=false
         - --global.sendAnonymousUsage=false
         - --entryPoints.web.address=:8000
-        - --providers.kubernetesIngress
-        - --providers.kubernetesIngressNGINX
+        - --entryPoints.websecure.address=:8443
+        - --entryPoints.websecure.http.tls
+        - --providers.kubernetesIngress.ingressEndpoint.ip=10.96.0.11
+        - --providers.kubernetesIngressNGINX.publishStatusAddress=10.96.0.11
         - --providers.kubernetesGateway
         # Without a request, a pod gets almost no CPU time beside busy pods that have one.
         resources: {requests: {cpu: 100m}}
