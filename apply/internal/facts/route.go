@@ -25,8 +25,6 @@ type Router struct {
 	Choices []string
 	// IsAbsent says that the cluster is known to lack the class or the Gateway.
 	IsAbsent bool
-	// home is the namespace in which its pods are expected, or "".
-	home string
 }
 
 // FindRouter returns who will serve a route. stored is the route as the server has it, with the
@@ -52,7 +50,7 @@ func (s *Set) FindGatewayRouter(namespace string, parent reference.Node) Fact[Ro
 	if !found.Class.Value.IsZero() {
 		name = reference.Node{Value: found.Class.Value.Tree()}.Text("spec.controllerName")
 	}
-	router := Fact[Router]{Value: Router{Controller: routers.FindForGateway(name, k), home: k.Namespace}}
+	router := Fact[Router]{Value: Router{Controller: routers.FindForGateway(name, k)}}
 	if name == "" {
 		unread := cmp.Or(found.Gateway.Unknown, found.Class.Unknown)
 		router.Value.IsAbsent = unread == ""
@@ -109,11 +107,11 @@ func (s *Set) isGKE(class string, classes Fact[[]object.Object]) bool {
 // readClass also notes where the pods are. The charts give a class two labels of its pods.
 func (r *Router) readClass(class object.Object) {
 	r.Controller = routers.Find(reference.Node{Value: class.Tree()}.Text("spec.controller"))
-	r.home = class.Meta().Annotations["meta.helm.sh/release-namespace"]
+	r.Home = class.Meta().Annotations["meta.helm.sh/release-namespace"]
 
 	const labelInstance = "app.kubernetes.io/instance"
 	if own := class.Meta().Labels; r.Pods != nil && own[routers.LabelName] != "" && own[labelInstance] != "" {
-		r.Pods = append([]labels.Set{{routers.LabelName: own[routers.LabelName], labelInstance: own[labelInstance]}}, r.Pods...)
+		r.Pods = []labels.Set{{routers.LabelName: own[routers.LabelName], labelInstance: own[labelInstance]}}
 	}
 }
 
@@ -124,38 +122,37 @@ func (s *Set) FindRouterPods(r Router, own []object.Object) Fact[render.Caller] 
 		return Fact[render.Caller]{Unknown: offline}
 	}
 
+	selectors := map[string]labels.Set{}
 	for _, selector := range r.Pods {
 		candidates := slices.Clone(own)
 		for _, kind := range []api.Kind{api.Deployment, api.DaemonSet, api.Pod} {
-			found := s.listLive(kind, api.ListOptions{LabelSelector: selector.String()})
-			if unread := s.explain(found.err, "list", kind.Resource+" in all namespaces"); unread != "" {
+			found := s.listLive(kind, api.ListOptions{Namespace: r.Home, LabelSelector: selector.String()})
+			if unread := s.explain(found.err, "list", kind.Resource+" in other namespaces"); unread != "" {
 				return Fact[render.Caller]{Unknown: unread}
 			}
 			candidates = append(candidates, found.items...)
 		}
 
-		usesHost := map[string]bool{}
 		for _, o := range candidates {
-			if pods, _ := api.PodTemplate(o); pods != nil && selector.AsSelector().Matches(labels.Set(pods.Labels)) {
-				usesHost[o.Namespace()] = usesHost[o.Namespace()] || pods.Spec.HostNetwork
+			pods, _ := api.PodTemplate(o)
+			if pods == nil || !selector.AsSelector().Matches(labels.Set(pods.Labels)) || o.Namespace() != cmp.Or(r.Home, o.Namespace()) {
+				continue
 			}
-		}
-
-		namespaces := slices.Sorted(maps.Keys(usesHost))
-		if slices.Contains(namespaces, r.home) {
-			namespaces = []string{r.home}
-		}
-		switch {
-		case len(namespaces) == 0:
-		case len(namespaces) > 1:
-			return Fact[render.Caller]{Unknown: "the namespaces " + strings.Join(namespaces, ", ") + " all have pods with " + selector.String()}
-		case usesHost[namespaces[0]]:
-			return Fact[render.Caller]{Unknown: "the pods of " + r.Name + " use the addresses of their nodes"}
-		default:
-			return Fact[render.Caller]{Value: render.Caller{Namespace: namespaces[0], Selector: selector}}
+			if pods.Spec.HostNetwork {
+				return Fact[render.Caller]{Unknown: "the pods of " + r.Name + " use the addresses of their nodes"}
+			}
+			selectors[o.Namespace()] = selector
 		}
 	}
-	return Fact[render.Caller]{Unknown: "Writ finds no pods of " + r.Name}
+
+	switch namespaces := slices.Sorted(maps.Keys(selectors)); len(namespaces) {
+	case 0:
+		return Fact[render.Caller]{Unknown: "Writ finds no pods of " + r.Name}
+	case 1:
+		return Fact[render.Caller]{Value: render.Caller{Namespace: namespaces[0], Selector: selectors[namespaces[0]]}}
+	default:
+		return Fact[render.Caller]{Unknown: "the namespaces " + strings.Join(namespaces, ", ") + " all have pods with the labels of " + r.Name}
+	}
 }
 
 // Gateway is a Gateway with its class. Each object is zero if it does not exist.

@@ -33,7 +33,7 @@ func (c *compiler) listRouters(route object.Object) (found []facts.Fact[facts.Ro
 	for _, parent := range reference.ListGateways(reference.Node{Value: route.Tree()}) {
 		found = append(found, c.Facts.FindGatewayRouter(route.Namespace(), parent))
 	}
-	if len(found) > 0 {
+	if reference.IsGatewayRoute(route.Key()) {
 		return found
 	}
 
@@ -77,7 +77,7 @@ func (b *policyBuilder) listRouterPeers(route object.Key, router facts.Fact[fact
 	if len(peers) > 0 {
 		return peers
 	}
-	if b.predicts {
+	if b.Facts.IsOffline() && !b.Exported {
 		return []peer{selectPods(PredictedRouter, nil)}
 	}
 

@@ -33,8 +33,9 @@ type Controller struct {
 	// RefusesDuplicates says that it is known to reject a second route for a host and path.
 	RefusesDuplicates bool
 
-	// Pods has the labels of its pods in the usual installations, in the order in which they are tried.
+	// Pods has the labels of its pods in the usual installations. Home is their namespace, if that is known.
 	Pods []labels.Set
+	Home string
 	// Sources are the addresses that it connects from, if those are the same in all clusters.
 	Sources []string
 	// Direct is the annotation without which it reaches a Service only through a node port.
@@ -114,7 +115,7 @@ var table = []Controller{
 	// Of these proxies in the cluster, Writ knows only the annotations.
 	{names: []string{"nginx.org/"}, domains: []string{"nginx.com"}},
 	{names: []string{"haproxy.org/", "haproxy-ingress.github.io/"}, domains: []string{"ingress.kubernetes.io"}},
-	{names: []string{"konghq.com/", "projectcontour.io/", "cilium", "istio.io/", "openshift.io/", "apisix.apache.org/", "envoyproxy.io/"}},
+	{names: []string{"konghq.com/", "projectcontour.io/", "cilium", "istio.io/", "openshift.io/", "apisix.apache.org/", "envoyproxy.io/", "getambassador.io/"}},
 	{names: []string{"azure/application-gateway"}, domains: []string{"appgw.ingress.kubernetes.io"}, DrainSeconds: longestDrain},
 }
 
@@ -144,14 +145,20 @@ func Find(name string) Controller {
 }
 
 // FindForGateway is Find for the controller of a Gateway. The Gateway has the address and the
-// certificates, and its API lets routes overlap.
+// certificates, and its API lets routes overlap. By that API, it has its own pods beside it.
 func FindForGateway(name string, gateway object.Key) Controller {
 	known := Find(name)
-	own := []labels.Set{
-		{"gateway.networking.k8s.io/gateway-name": gateway.Name},
-		{"gateway.envoyproxy.io/owning-gateway-name": gateway.Name, "gateway.envoyproxy.io/owning-gateway-namespace": gateway.Namespace},
+	c := Controller{Name: name, names: known.names, SharesAddress: true, Pods: known.Pods, DrainSeconds: known.DrainSeconds}
+
+	const owner = "gateway.envoyproxy.io/owning-gateway-"
+	switch {
+	case strings.HasPrefix(name, "gateway.envoyproxy.io/"):
+		c.Pods = []labels.Set{{owner + "name": gateway.Name, owner + "namespace": gateway.Namespace}}
+	case c.Pods == nil:
+		c.Pods = []labels.Set{{"gateway.networking.k8s.io/gateway-name": gateway.Name}}
+		c.Home = gateway.Namespace
 	}
-	return Controller{Name: name, names: known.names, SharesAddress: true, Pods: append(own, known.Pods...), DrainSeconds: known.DrainSeconds}
+	return c
 }
 
 // IsKnown reports whether the table has the controller, so that Writ knows which annotations it ignores.
