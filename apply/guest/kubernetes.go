@@ -12,6 +12,7 @@ import (
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 	"github.com/writ-dev/writ/render"
 )
 
@@ -55,6 +56,7 @@ func (g *Guest) compile(ctx context.Context) ([]render.Document, error) {
 
 	// Without GetLive, an instance can be dumped while the project has a version that a plan refuses.
 	documents := slices.Concat(g.options.Bundle.Documents, []render.Document{{Object: g.job}, {Object: g.binding}})
+	documents = slices.DeleteFunc(documents, func(d render.Document) bool { return reference.IsRoute(d.Object.Key()) }) // a guest needs no controller
 	documents, _, err := lower.Compile(documents, lower.Options{
 		Release: g.options.Release, Settings: settings, GetService: get, GetPrevious: get, OmitsHolds: true, Facts: known,
 	})
