@@ -88,7 +88,9 @@ func (b *policyBuilder) listRouterPeers(route object.Key, router facts.Fact[fact
 
 	reason := cmp.Or(router.Unknown, found.Unknown)
 	if !b.Facts.MayRunPods() {
-		b.warn("the backends of %s admit no controller, because %s; once the cluster has nodes, apply again", route, reason)
+		if router.IsKnown() { // otherwise package need warns
+			b.warn("the backends of %s admit no controller, because %s; once the cluster has nodes, apply again", route, reason)
+		}
 		return nil
 	}
 
