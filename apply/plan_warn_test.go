@@ -11,5 +11,5 @@ func TestRemovedIssuerIsReported(t *testing.T) {
 	w := newWorld(t)
 	w.apply(bundle(t, fmt.Sprintf(route, `"cert-manager.io/cluster-issuer":"acme"`)))
 
-	wantWarning(t, w.plan(bundle(t, fmt.Sprintf(route, ""))), "redirected to HTTPS")
+	wantWarning(t, w.plan(bundle(t, fmt.Sprintf(route, ""))), "no longer renewed")
 }

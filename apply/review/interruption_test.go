@@ -30,6 +30,7 @@ func TestInterruptionsFollowFromDocuments(t *testing.T) {
 	web, server := formatServer("web", "web:1", ""), formatServer("ledger", "ledger:1", "")
 	recreated := formatServer("ledger", "ledger:1", recreate)
 	rename := strings.NewReplacer(`"name":"ledger"`, `"name":"books"`).Replace
+	balancer := strings.NewReplacer(`"name":"ledger"`, `"name":"outside"`, `"spec":{`, `"spec":{"type":"LoadBalancer",`).Replace(ledger)
 	reselect := strings.NewReplacer(`{"app":"ledger"}`, `{"app":"ledger","tier":"data"}`).Replace
 
 	for name, test := range map[string]struct {
@@ -42,6 +43,7 @@ func TestInterruptionsFollowFromDocuments(t *testing.T) {
 		"renamed, recreated":  {[]string{recreated}, []string{rename(recreated)}, []string{order.ReasonNoOverlap}},
 		"selector":            {[]string{server}, []string{reselect(server)}, nil},
 		"selector, recreated": {[]string{recreated}, []string{reselect(recreated)}, []string{order.ReasonReplaced}},
+		"renamed address":     {[]string{server, balancer}, []string{server, strings.Replace(balancer, "outside", "public", 1)}, []string{order.ReasonAddress}},
 		"revoked":             {[]string{server, web, webCallsLedger}, []string{server, web}, []string{order.ReasonRevoked}},
 		"revoked in rollout":  {[]string{server, web, webCallsLedger}, []string{server, formatServer("web", "web:2", "")}, nil},
 	} {

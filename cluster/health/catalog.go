@@ -96,7 +96,7 @@ var checks = []Check{
 	{Workloads, "DependencyNotReady", alerting.Warning, afterReboot, "A Dependency has not been ready for a minute."},
 	{Workloads, "IngressServiceMissing", alerting.Warning, confirmed, "An Ingress names a Service that does not exist."},
 	{Workloads, "IngressErrors", alerting.Critical, confirmed, "In 5 minutes, 5% and at least 5 of the requests for a Service got a 5xx status, one of them in the last 2 minutes."},
-	{Workloads, "IngressUnprotected", alerting.Critical, atOnce, "An Ingress asks for a protection that the cluster does not apply."},
+	{Workloads, "IngressUnprotected", alerting.Critical, atOnce, "An Ingress asks for a protection or a change of routing that the cluster does not apply."},
 	{Workloads, "IngressPasswordsInvalid", alerting.Warning, confirmed, "The Secret with the passwords of an Ingress is missing or invalid."},
 	{Workloads, "IngressRouteIgnored", alerting.Warning, afterReboot, "A route of an Ingress is not served, because its host is not shared or an earlier route matches the same requests."},
 	{Workloads, "JobBlocked", alerting.Warning, afterReboot, "A Job cannot start its pods."},

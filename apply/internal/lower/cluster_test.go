@@ -203,6 +203,7 @@ func TestAnyPublicHost(t *testing.T) {
 func TestRoutesAndCallers(t *testing.T) {
 	const (
 		public = `"ingress":[{"ports":[{"port":8080,"protocol":"TCP"}]}]`
+		routed = `"podSelector":{"matchLabels":{"app":"nginx"}}}],"ports":[{"port":8080,"protocol":"TCP"}]`
 		nginx  = "callers: {nginx: {namespace: ingress, selector: {app: nginx}, routes: true}}"
 		hook   = `{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: {name: h}, webhooks: [{clientConfig: {service: {namespace: d, name: web, port: 80}}}]}`
 	)
@@ -212,22 +213,21 @@ func TestRoutesAndCallers(t *testing.T) {
 	ingress := route("networking.k8s.io/v1", "Ingress", "{defaultBackend: {service: {name: web, port: {name: http}}}}")
 
 	for _, c := range []compileCase{
-		{name: "OpenShift by name", documents: route("route.openshift.io/v1", "Route", "{to: {name: web}, port: {targetPort: http}}"), want: public},
-		{name: "OpenShift by pod port", documents: route("route.openshift.io/v1", "Route", "{alternateBackends: [{name: web}], port: {targetPort: 8080}}"), want: public},
-		{name: "Traefik", documents: route("traefik.io/v1alpha1", "IngressRoute", "{routes: [{services: [{name: web, port: 80}]}]}"), want: public},
-		{name: "Traefik's own kind", documents: route("traefik.io/v1alpha1", "IngressRoute", "{routes: [{services: [{name: web, kind: TraefikService}]}]}"), not: "writ-public"},
-		{name: "AWS", documents: route("elbv2.k8s.aws/v1beta1", "TargetGroupBinding", "{serviceRef: {name: web, port: 80}}"), want: public},
-		{name: "Contour", documents: route("projectcontour.io/v1", "HTTPProxy", "{routes: [{services: [{name: web, port: 80}]}]}"), want: public},
-		{name: "mirror", documents: route("gateway.networking.k8s.io/v1", "HTTPRoute", "{rules: [{filters: [{requestMirror: {backendRef: {name: web, port: 80}}}]}]}"), want: public},
-		{name: "Istio", documents: route("networking.istio.io/v1", "VirtualService", "{gateways: [g], http: [{route: [{destination: {host: web.d.svc.cluster.local, port: {number: 80}}}]}]}"), want: public},
-		{name: "Istio without a gateway", documents: route("networking.istio.io/v1", "VirtualService", "{hosts: [web], http: [{route: [{destination: {host: web}}]}]}"), not: "writ-public"},
-		{name: "Istio delegate", documents: route("networking.istio.io/v1", "VirtualService", "{http: [{route: [{destination: {host: web, port: {number: 80}}}]}]}"), want: public},
-		{name: "Traefik error page", documents: route("traefik.io/v1alpha1", "Middleware", "{errors: {service: {name: web, port: 80}}}"), want: public},
-		{name: "Traefik authentication", documents: route("traefik.io/v1alpha1", "Middleware", `{forwardAuth: {address: "http://web.d.svc/auth?a=b:1"}}`), want: public},
-		{name: "Istio to a host", documents: route("networking.istio.io/v1", "VirtualService", "{gateways: [g], http: [{route: [{destination: {host: web.d.example}}]}]}"), not: "writ-public"},
-		{name: "Emissary", documents: route("getambassador.io/v3alpha1", "Mapping", `{service: "http://web.d:80"}`), want: public},
-		{name: "named controller", settings: nginx, documents: ingress, not: "writ-public",
-			want: `"podSelector":{"matchLabels":{"app":"nginx"}}}],"ports":[{"port":8080,"protocol":"TCP"}]`},
+		{name: "OpenShift by name", documents: route("route.openshift.io/v1", "Route", "{to: {name: web}, port: {targetPort: http}}"), settings: nginx, want: routed},
+		{name: "OpenShift by pod port", documents: route("route.openshift.io/v1", "Route", "{alternateBackends: [{name: web}], port: {targetPort: 8080}}"), settings: nginx, want: routed},
+		{name: "Traefik", documents: route("traefik.io/v1alpha1", "IngressRoute", "{routes: [{services: [{name: web, port: 80}]}]}"), settings: nginx, want: routed},
+		{name: "Traefik's own kind", documents: route("traefik.io/v1alpha1", "IngressRoute", "{routes: [{services: [{name: web, kind: TraefikService}]}]}"), settings: nginx, not: "writ-routes"},
+		{name: "AWS", documents: route("elbv2.k8s.aws/v1beta1", "TargetGroupBinding", "{serviceRef: {name: web, port: 80}}"), settings: nginx, want: routed},
+		{name: "Contour", documents: route("projectcontour.io/v1", "HTTPProxy", "{routes: [{services: [{name: web, port: 80}]}]}"), settings: nginx, want: routed},
+		{name: "mirror", documents: route("gateway.networking.k8s.io/v1", "HTTPRoute", "{rules: [{filters: [{requestMirror: {backendRef: {name: web, port: 80}}}]}]}"), settings: nginx, want: routed},
+		{name: "Istio", documents: route("networking.istio.io/v1", "VirtualService", "{gateways: [g], http: [{route: [{destination: {host: web.d.svc.cluster.local, port: {number: 80}}}]}]}"), settings: nginx, want: routed},
+		{name: "Istio without a gateway", documents: route("networking.istio.io/v1", "VirtualService", "{hosts: [web], http: [{route: [{destination: {host: web}}]}]}"), settings: nginx, not: "writ-routes"},
+		{name: "Istio delegate", documents: route("networking.istio.io/v1", "VirtualService", "{http: [{route: [{destination: {host: web, port: {number: 80}}}]}]}"), settings: nginx, want: routed},
+		{name: "Traefik error page", documents: route("traefik.io/v1alpha1", "Middleware", "{errors: {service: {name: web, port: 80}}}"), settings: nginx, want: routed},
+		{name: "Traefik authentication", documents: route("traefik.io/v1alpha1", "Middleware", `{forwardAuth: {address: "http://web.d.svc/auth?a=b:1"}}`), settings: nginx, want: routed},
+		{name: "Istio to a host", documents: route("networking.istio.io/v1", "VirtualService", "{gateways: [g], http: [{route: [{destination: {host: web.d.example}}]}]}"), settings: nginx, not: "writ-routes"},
+		{name: "Emissary", documents: route("getambassador.io/v3alpha1", "Mapping", `{service: "http://web.d:80"}`), settings: nginx, want: routed},
+		{name: "named controller", settings: nginx, documents: ingress, not: "writ-public", want: routed},
 		{name: "controller without routes", settings: nginx, not: "writ-routes"},
 		{name: "webhook beside a controller", settings: nginx, documents: []string{hook}, want: public, not: "writ-routes"},
 		{name: "scraper", settings: `callers: {s: {namespace: m, to: ["web:admin"]}}`, documents: ingress, want: `"podSelector":{}}],"ports":[{"port":9000,"protocol":"TCP"}]`},
@@ -241,6 +241,48 @@ func TestRoutesAndCallers(t *testing.T) {
 		{name: "no target", settings: "callers: {s: {namespace: m}}", want: "may reach nothing"},
 	} {
 		c.documents = append(slices.Clone(c.documents), web, webService)
+		t.Run(c.name, c.run)
+	}
+}
+
+func TestRouterIsFound(t *testing.T) {
+	const (
+		node    = `{apiVersion: v1, kind: Node, metadata: {name: node}}`
+		ingress = `{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {namespace: d, name: r}, spec: {defaultBackend: {service: {name: web, port: {name: http}}}}}`
+		class   = `{apiVersion: networking.k8s.io/v1, kind: IngressClass, spec: {controller: %s},
+			metadata: {name: c, annotations: {ingressclass.kubernetes.io/is-default-class: "true"}}}`
+		route = `{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {namespace: d, name: r},
+			spec: {parentRefs: [{name: g}], rules: [{backendRefs: [{name: web, port: 80}]}]}}`
+		gateway      = `{apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {namespace: d, name: g}, spec: {gatewayClassName: c}}`
+		gatewayClass = `{apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: c}, spec: {controllerName: %s}}`
+		ofTraefik    = "app.kubernetes.io/name: traefik"
+		ofGateway    = "gateway.networking.k8s.io/gateway-name: g"
+	)
+	formatPod := func(namespace, label, spec string) string {
+		return fmt.Sprintf(`{apiVersion: v1, kind: Pod, metadata: {namespace: %s, name: edge, labels: {%s}}, spec: {%s}}`, namespace, label, spec)
+	}
+	traefik := fmt.Sprintf(class, "traefik.io/ingress-controller")
+	istio := []string{route, gateway, fmt.Sprintf(gatewayClass, "istio.io/gateway-controller")}
+	isGKE := func(o *Options) { define(t, o, "cloud.google.com", "BackendConfig") }
+
+	for _, c := range []compileCase{
+		{name: "pods", cluster: []string{traefik, formatPod("edge", ofTraefik, "")}, want: `"kubernetes.io/metadata.name":"edge"`},
+		{name: "in the release", documents: []string{ingress, traefik, formatPod("edge", ofTraefik, "")}, want: "writ-routes-controller.web"},
+		{name: "no pods", cluster: []string{traefik}, want: "finds no pods of traefik.io/ingress-controller"},
+		{name: "impostor", cluster: []string{traefik, formatPod("edge", ofTraefik, ""), formatPod("guest", ofTraefik, "")}, want: "edge, guest all have pods"},
+		{name: "host network", cluster: []string{traefik, formatPod("edge", ofTraefik, "hostNetwork: true")}, want: "addresses of their nodes"},
+		{name: "no class", want: "it has no class, and gets none by default"},
+		{name: "AWS", cluster: []string{fmt.Sprintf(class, "ingress.k8s.aws/alb")}, want: "unknown because"},
+		{name: "GKE", adjust: isGKE, want: `"cidr":"35.191.0.0/16"`},
+		{name: "GKE's backend", adjust: isGKE, want: `"cloud.google.com/neg"`},
+		{name: "Gateway", documents: istio, cluster: []string{formatPod("d", ofGateway, "")}, want: `"gateway.networking.k8s.io/gateway-name":"g"`},
+		{name: "another Gateway", documents: istio, cluster: []string{formatPod("guest", ofGateway, "")}, want: "finds no pods"},
+	} {
+		if c.documents == nil {
+			c.documents = []string{ingress}
+		}
+		c.documents = append(slices.Clone(c.documents), web, webService)
+		c.cluster = append(c.cluster, kubeDNS, node)
 		t.Run(c.name, c.run)
 	}
 }

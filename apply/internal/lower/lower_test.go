@@ -111,7 +111,7 @@ func TestCompile(t *testing.T) {
 		{name: "no selector", documents: []string{declare(`service: {name: web}`), strings.Replace(webService, "app: web", "", 1)}, want: "has no selector"},
 		{name: "no ports", documents: []string{declare(`service: {name: db}`), `{apiVersion: v1, kind: Service, metadata: {namespace: d, name: db}, spec: {selector: {a: b}}}`}, want: "stays closed", not: "writ-egress"},
 		{name: "Ingress", documents: []string{webService, `{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {namespace: d, name: i}, spec: {defaultBackend: {service: {name: web, port: {number: 80}}}}}`},
-			want: `"ingress":[{"ports":[{"port":8080,"protocol":"TCP"}]}]`},
+			want: "writ-routes-controller.web", not: "writ-public"},
 		{name: "not approved", documents: []string{webService, fmt.Sprintf(offer, "")}, want: "admits no other namespace", not: `metadata.name":"a"`},
 		{name: "approved", documents: []string{webService, fmt.Sprintf(offer, "a/Job/j, b/Job/j")}, want: `metadata.name":"a"`, not: `metadata.name":"b"`},
 		{name: "copied identity", documents: []string{`{apiVersion: v1, kind: Pod, metadata: {namespace: d, name: p, labels: {writ.dev/workload: web}}}`}, want: "are reserved"},

@@ -46,8 +46,7 @@ func TestMeshDetection(t *testing.T) {
 		{name: "stated", settings: "facts: {mesh: istio, meshNamespace: mesh}", documents: plain, want: `"kubernetes.io/metadata.name":"mesh"`},
 		{name: "stated wrongly", settings: "facts: {mesh: none}", documents: plain, cluster: in("labels: {istio-injection: enabled}"), want: sidecar},
 		{name: "tenant after an administrator", documents: plain, cluster: []string{applied}, adjust: forbid, want: linkerd},
-		{name: "route", settings: "facts: {mesh: linkerd}", documents: []string{web, webService, ingress}, want: "cannot be open to every source"},
-		{name: "route with sidecars", settings: "facts: {mesh: istio}", documents: []string{web, webService, ingress}, want: "writ-public-web"},
+		{name: "route", settings: "facts: {mesh: linkerd}", documents: []string{web, webService, ingress}, want: "writ-routes-controller.web", not: "writ-public"},
 		{
 			name: "named router", settings: "facts: {mesh: linkerd}, callers: {edge: {namespace: e, selector: {a: b}, routes: true}}",
 			documents: []string{web, webService, ingress}, want: "writ-routes-edge.web", not: "writ-public",

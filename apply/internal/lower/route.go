@@ -22,7 +22,7 @@ const (
 	// CodeUnenforced is the code of a protection that the cluster would not enforce.
 	CodeUnenforced = "UNENFORCED"
 	// PredictedRouter is the namespace that a prediction admits in place of a route's controller.
-	PredictedRouter = "writ-route-controller"
+	PredictedRouter = "controller-of-the-route"
 
 	hintNameRouter = "name it in " + render.ProjectFile + ", as kubernetes: {callers: {edge: {routes: true, namespace: NAMESPACE, selector: {LABEL: VALUE}}}}; " +
 		"for a load balancer or pods on the host network, give cidrs instead of a namespace"

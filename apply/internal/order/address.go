@@ -40,7 +40,7 @@ func (g gapFinder) findLostAddress(n *node) {
 
 	switch secret := findReissued(n, successors); {
 	case address != "" && !slices.ContainsFunc(successors, keepsAddress):
-		i.Why = "its clients lose their public address, " + address
+		i.Why = "its clients lose their public address, " + address + ", and the interruption lasts until they know another"
 	case !slices.ContainsFunc(n.liveCalls, g.isAnswered):
 		return
 	case n.MakesWayFor.Name != "":

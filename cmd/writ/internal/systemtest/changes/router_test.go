@@ -225,7 +225,7 @@ func (s *state) isIsolated(pod *corev1.Pod) bool {
 
 // checkBypass requires that no plan publishes the Service behind a protected route.
 func (s *session) checkBypass(ctx context.Context, p Project) {
-	if !s.router.protects {
+	if !s.router.protects || p.Apps[0].Route == "" {
 		return
 	}
 
