@@ -66,6 +66,9 @@ func TestModel(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
 		sequence := generator.Generate(seed, commitsPerSequence)
 		sequence.CountEdits(counts)
+		if seed%3 == 0 {
+			sequence.renameRoutes()
+		}
 		cases = append(cases, modelCase{Seed: seed, Sequence: sequence, source: fmt.Sprintf("-seed %d -sequences 1", seed)})
 	}
 

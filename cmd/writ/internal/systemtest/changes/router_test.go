@@ -3,6 +3,7 @@ package changes
 import (
 	"context"
 	"fmt"
+	"hash/crc32"
 	"net/netip"
 	"slices"
 	"strings"
@@ -251,4 +252,18 @@ func (h History) dropsRoute() bool {
 		return a.Route != "" && !slices.ContainsFunc(h[len(h)-1].Apps, func(b App) bool { return b.Route == a.Route })
 	}
 	return slices.ContainsFunc(h, func(p Project) bool { return slices.ContainsFunc(p.Apps, lacks) })
+}
+
+// renameRoutes makes each edit rename the routes too, which is otherwise rare.
+func (s Sequence) renameRoutes() {
+	for i := range s {
+		p := s[i].Project.Clone()
+		digest := crc32.ChecksumIEEE(fmt.Append(nil, p.Apps))
+		for j, app := range p.Apps {
+			if app.Route != "" {
+				p.Apps[j].Route = fmt.Sprint(app.Route, "-", digest)
+			}
+		}
+		s[i].Project = p
+	}
 }
