@@ -120,7 +120,8 @@ func Build(ctx context.Context, c api.Client, b *render.Bundle, o Options) (*Sta
 		Withheld: map[object.Key]object.Object{},
 	}}
 
-	for _, step := range []func(context.Context) error{p.readRecord, p.readWritten, p.keepRouteNames, p.versionValues, p.compile, p.readLive, p.selectDocuments} {
+	steps := []func(context.Context) error{p.readRecord, p.readWritten, p.keepRouteNames, p.versionValues, p.compile, p.readLive, p.selectDocuments}
+	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}

@@ -139,7 +139,8 @@ func (c *compiler) listSteps(dependencies *edgeResolver, written int) []func() {
 		steps = []func(){c.warnOfSkipped, workloads.keepIdentities, services.describeOperators, dependencies.resolveBoundEdges, bindings.bindConsumers}
 	}
 
-	return append(steps, workloads.adaptToRouters, func() { compileBatchTier(c) }, func() { monitors.compileMonitors(written) }, func() { compileWorkflows(c) }, c.warnOfLogins)
+	steps = append(steps, workloads.adaptToRouters)
+	return append(steps, func() { compileBatchTier(c) }, func() { monitors.compileMonitors(written) }, func() { compileWorkflows(c) }, c.warnOfLogins)
 }
 
 // compiler has what all steps share: the options, the documents and the diagnostics.

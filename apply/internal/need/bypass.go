@@ -20,6 +20,8 @@ import (
 
 const keyMiddlewares = "traefik.ingress.kubernetes.io/router.middlewares"
 
+var protectingMiddlewares = []string{"basicAuth", "digestAuth", "forwardAuth", "ipAllowList", "ipWhiteList", "chain", "plugin"}
+
 // middlewares is what the Middlewares of Traefik do to the requests of an Ingress.
 type middlewares struct{ mayProtect, redirects bool }
 
@@ -35,7 +37,7 @@ func readMiddlewares(in Input, route object.Object) (m middlewares) {
 
 		spec := reference.Node{Value: found.Tree()}.Get("spec")
 		m.redirects = m.redirects || spec.Text("redirectScheme.scheme") == "https"
-		m.mayProtect = m.mayProtect || slices.ContainsFunc([]string{"basicAuth", "digestAuth", "forwardAuth", "ipAllowList", "ipWhiteList", "chain", "plugin"}, spec.Has)
+		m.mayProtect = m.mayProtect || slices.ContainsFunc(protectingMiddlewares, spec.Has)
 	}
 	return m
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/writ-dev/writ/apply/internal/facts"
 	"github.com/writ-dev/writ/apply/internal/routers"
 	"github.com/writ-dev/writ/cluster/api"
+	"github.com/writ-dev/writ/cluster/object"
 	"github.com/writ-dev/writ/cluster/reference"
 )
 
@@ -33,8 +34,8 @@ func (g gapFinder) findLostAddress(n *node) {
 	i := Interruption{Key: n.Key, Reason: ReasonAddress, Hosts: hosts, Hint: hintKeepAddress(n)}
 	address := routers.ReadAddress(n.Live)
 	keepsAddress := func(next *node) bool {
-		requested := reference.Node{Value: next.Desired.Tree()}.Text("spec.loadBalancerIP")
-		isMoved := next.IsReplaced || (requested != "" && requested != address && requested != reference.Node{Value: n.Live.Tree()}.Text("spec.loadBalancerIP"))
+		requested := readRequestedIP(next.Desired)
+		isMoved := next.IsReplaced || !slices.Contains([]string{"", address, readRequestedIP(n.Live)}, requested)
 		return !isMoved && next.Router.IdentifyAddress(next.Desired) == n.LiveRouter.IdentifyAddress(n.Live)
 	}
 
@@ -54,6 +55,10 @@ func (g gapFinder) findLostAddress(n *node) {
 		return
 	}
 	g.addInterruption(i, nil)
+}
+
+func readRequestedIP(service object.Object) string {
+	return reference.Node{Value: service.Tree()}.Text("spec.loadBalancerIP")
 }
 
 func hintKeepAddress(n *node) string {

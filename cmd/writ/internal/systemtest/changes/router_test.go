@@ -57,12 +57,12 @@ var (
 	httpRoute = api.Kind{Group: reference.GatewayGroup, Version: "v1", Kind: "HTTPRoute", Resource: "httproutes", Namespaced: true}
 )
 
-// chooseRouter takes the bits of a seed that choose nothing else.
+// chooseRouter combines each router with all other choices of a seed, since their number is prime.
 func chooseRouter(target apply.Target, seed uint64) router {
 	if target == apply.Writ {
 		return writRouter
 	}
-	return kubernetesRouters[(seed/8+seed/2%4)%uint64(len(kubernetesRouters))]
+	return kubernetesRouters[seed/2%uint64(len(kubernetesRouters))]
 }
 
 // listObjects returns what installs the router.
