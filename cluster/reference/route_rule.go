@@ -32,6 +32,11 @@ type RouteRule struct {
 	Expression string
 }
 
+// HasSameRequests reports whether another rule has the same host and path.
+func (r RouteRule) HasSameRequests(other RouteRule) bool {
+	return r.Host == other.Host && r.Path == other.Path
+}
+
 // ListRouteRules returns a rule for each backend of a route with each of its hosts and paths.
 // o may be zero.
 func ListRouteRules(o object.Object) (rules []RouteRule) {

@@ -62,7 +62,5 @@ func (p *builder) renameSuccessor(live object.Object) (err error) {
 
 func sharesPath(a, b object.Object) bool {
 	others := reference.ListRouteRules(b)
-	return slices.ContainsFunc(reference.ListRouteRules(a), func(rule reference.RouteRule) bool {
-		return slices.ContainsFunc(others, func(other reference.RouteRule) bool { return other.Host == rule.Host && other.Path == rule.Path })
-	})
+	return slices.ContainsFunc(reference.ListRouteRules(a), func(rule reference.RouteRule) bool { return slices.ContainsFunc(others, rule.HasSameRequests) })
 }

@@ -31,7 +31,7 @@ func (g gapFinder) findLostAddress(n *node) {
 		return // see findRemovedHosts
 	}
 
-	i := Interruption{Key: n.Key, Reason: ReasonAddress, Hosts: hosts, Hint: hintKeepAddress(n)}
+	i := Interruption{Key: n.Key, Reason: ReasonAddress, Hosts: hosts, Hint: hintKeepAddress(n, successors)}
 	address := routers.ReadAddress(n.Live)
 	keepsAddress := func(next *node) bool {
 		requested := readRequestedIP(next.Desired)
@@ -39,8 +39,10 @@ func (g gapFinder) findLostAddress(n *node) {
 		return !isMoved && next.Router.IdentifyAddress(next.Desired) == n.LiveRouter.IdentifyAddress(n.Live)
 	}
 
+	isLost := func(heirs []*node) bool { return !slices.ContainsFunc(heirs, keepsAddress) }
+
 	switch secret := findReissued(n, successors); {
-	case address != "" && !slices.ContainsFunc(successors, keepsAddress):
+	case address != "" && slices.ContainsFunc(listHeirs(n, successors), isLost):
 		i.Why = "its clients lose their public address, " + address + ", and the interruption lasts until they know another"
 	case !slices.ContainsFunc(n.liveCalls, g.isAnswered):
 		return
@@ -57,21 +59,38 @@ func (g gapFinder) findLostAddress(n *node) {
 	g.addInterruption(i, nil)
 }
 
+// listHeirs returns groups of which one member each must keep an address: all successors, and
+// those that take over each host and path.
+func listHeirs(old *node, successors []*node) [][]*node {
+	groups := [][]*node{successors}
+	for _, rule := range reference.ListRouteRules(old.Live) {
+		heirs := slices.DeleteFunc(slices.Clone(successors), func(n *node) bool {
+			return !slices.ContainsFunc(reference.ListRouteRules(n.Desired), rule.HasSameRequests)
+		})
+		if len(heirs) > 0 {
+			groups = append(groups, heirs)
+		}
+	}
+	return groups
+}
+
 func readRequestedIP(service object.Object) string {
 	return reference.Node{Value: service.Tree()}.Text("spec.loadBalancerIP")
 }
 
-func hintKeepAddress(n *node) string {
-	const keep = "keep the object and its name"
-	switch {
-	case !n.isDeleted():
-		return "add a second object for the new address, and remove this one when the DNS records have moved"
-	case n.is(api.Service):
-		return fmt.Sprintf("%s; in an app, write compat: {service: %q}", keep, strings.TrimSuffix(n.Key.Name, "-public"))
-	case n.is(api.Ingress):
-		return fmt.Sprintf("%s; in an app, write ingress: name: %q", keep, n.Key.Name)
+func hintKeepAddress(n *node, successors []*node) string {
+	isRenamed := func(next *node) bool {
+		return next.Key.Kind == n.Key.Kind && next.Router.Name == n.LiveRouter.Name && (!n.LiveRouter.SharesAddress || n.MakesWayFor == next.Key)
 	}
-	return keep
+
+	const keep = "keep the object and its name; in an app, write "
+	switch {
+	case n.isDeleted() && n.is(api.Service):
+		return fmt.Sprintf("%scompat: {service: %q}", keep, strings.TrimSuffix(n.Key.Name, "-public"))
+	case n.isDeleted() && n.is(api.Ingress) && slices.ContainsFunc(successors, isRenamed):
+		return fmt.Sprintf("%singress: name: %q", keep, n.Key.Name)
+	}
+	return "serve the new address with a second object first, and remove this one when the DNS records have moved"
 }
 
 // findReissued returns a Secret of a live Ingress whose hosts move to one that an issuer has yet to fill, or "".

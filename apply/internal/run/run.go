@@ -200,6 +200,9 @@ func (r *Run) listTasks(s plan.Step) []task {
 		}
 		return []task{{&canaryStep{session: r.session, step: s}, limit}}
 	case plan.StepPause:
+		if isSkipped && s.Phase == plan.PhaseWait {
+			return nil
+		}
 		return []task{{&pauseStep{duration: r.options.NetworkDelay}, noTimeout}}
 	case plan.StepAwaitProvider:
 		return []task{{&learnStep{session: r.session, NewLogins: *s.NewLogins}, noTimeout}}

@@ -15,6 +15,7 @@ import (
 	"github.com/writ-dev/writ/apply/internal/plan"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 )
 
 // stepList builds the steps of a layout, in order.
@@ -309,6 +310,13 @@ func (s *stepList) addReadiness(servers []object.Key) plan.Step {
 	}
 	s.add(ready)
 	s.awaitNodes(phase)
+
+	// A controller reports on a route before it serves that version.
+	if slices.ContainsFunc(s.Items, func(it *change.Item) bool {
+		return reference.IsRoute(it.Key) && it.Action.IsWrite() && !it.Object.IsZero()
+	}) {
+		s.pauseForNetwork(phase, nil)
+	}
 	return ready
 }
 
