@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	networkingv1 "k8s.io/api/networking/v1"
-
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/apply/internal/routers"
@@ -115,7 +114,7 @@ func (r *Router) readClass(class object.Object) {
 	}
 }
 
-// FindRouterPods returns the pods of a router. own are the workloads of the release. Anybody can
+// FindRouterPods returns the pods of a router. own are workloads of the release. Anybody can
 // label a pod, so pods in several namespaces are no answer.
 func (s *Set) FindRouterPods(r Router, own []object.Object) Fact[render.Caller] {
 	if s.IsOffline() {

@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/writ-dev/writ/apply/internal/facts"
 	"github.com/writ-dev/writ/apply/internal/routers"
@@ -81,7 +82,7 @@ func (b *policyBuilder) listRouterPeers(route object.Key, router facts.Fact[fact
 		return []peer{selectPods(PredictedRouter, nil)}
 	}
 
-	found := b.Facts.FindRouterPods(router.Value, b.workloads.listDocuments())
+	found := b.Facts.FindRouterPods(router.Value, b.workloads.listDocuments(router.Value.Pods))
 	if found.IsKnown() {
 		return listCallerPeers(found.Value)
 	}
@@ -105,9 +106,14 @@ func (b *policyBuilder) listRouterPeers(route object.Key, router facts.Fact[fact
 	return nil
 }
 
-func (x *workloadIndex) listDocuments() (documents []object.Object) {
-	for k := range x.byKey {
-		documents = append(documents, x.documents[x.index[k]].Object)
+// listDocuments returns the workloads whose pods have one of some sets of labels.
+func (x *workloadIndex) listDocuments(selectors []labels.Set) (documents []object.Object) {
+	for namespace := range x.byNamespace {
+		for _, selector := range selectors {
+			for _, w := range x.findWorkloads(namespace, selector) {
+				documents = append(documents, x.documents[x.index[w.key]].Object)
+			}
+		}
 	}
 	return documents
 }

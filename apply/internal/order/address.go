@@ -108,7 +108,8 @@ func findReissued(old *node, successors []*node) string {
 
 		for _, requested := range api.ListRequestedTLS(next) {
 			i := slices.IndexFunc(live.Spec.TLS, func(t networkingv1.IngressTLS) bool { return mayShareHost(t.Hosts, requested.Hosts) })
-			if i >= 0 && live.Spec.TLS[i].SecretName != requested.SecretName {
+			isKept := slices.ContainsFunc(live.Spec.TLS, func(t networkingv1.IngressTLS) bool { return t.SecretName == requested.SecretName })
+			if i >= 0 && !isKept {
 				return live.Spec.TLS[i].SecretName
 			}
 		}
