@@ -135,25 +135,3 @@ func hintController(r facts.Router) string {
 	}
 	return hint
 }
-
-// checkBackendTypes requires a node port behind an Ingress whose annotation rules out reaching the pods directly.
-func checkBackendTypes(in Input, o Object) []Finding {
-	if !api.Ingress.Is(o.Object) {
-		return nil
-	}
-
-	c := findRouter(in, o).Value
-	if c.Direct.Key == "" {
-		return nil
-	}
-	for _, backend := range reference.ListRouteBackends(o.Object) {
-		service := in.Facts.Get(backend.Target)
-		if !service.IsKnown() {
-			return reportUnknown(service.Unknown, "", "its controller can reach %s", backend.Target)
-		}
-		if !service.Value.IsZero() && !c.CanReach(o.Object, service.Value) {
-			return reportUnmet("give the Service the annotation "+c.Direct.String(), "%s cannot reach %s, which has no node port", c.Name, backend.Target)
-		}
-	}
-	return nil
-}

@@ -42,6 +42,7 @@ var table = []need{
 	{name: "routing", severity: Protective, checkObject: checkRouting},
 	{name: "https", severity: Protective, checkObject: checkPlainHTTP},
 	{name: "bypass", severity: Required, checkRelease: checkBypasses},
+	{name: "foreign-backend", severity: Required, onlyKubernetes: true, checkObject: checkForeignBackends},
 	{name: "backend", severity: Required, onlyKubernetes: true, checkObject: checkBackendTypes},
 	{name: "ingress-controller", onlyKubernetes: true, checkObject: checkIngressController},
 	{name: "gateway", checkObject: checkGateways},

@@ -183,6 +183,9 @@ func TestEveryNeed(t *testing.T) {
 		"https":     {list(formatIngress("main", `nginx.ingress.kubernetes.io/ssl-redirect: "true"`)), byNginx, byTraefik, "plain HTTP"},
 		"routing":   {list(formatIngress("main", "nginx.ingress.kubernetes.io/rewrite-target: /")), byNginx, byTraefik, "would not be routed as written"},
 		"bypass":    {list(formatIngress("main", password), web, webPods), list(isolation), nil, "every pod can connect to port 8080"},
+		"foreign-backend": {
+			list(formatIngress("main", "")), list(web, webPods, change(isolation, "[]", "[{}]")), list(web, webPods, isolation), "do not admit its controller",
+		},
 		"backend": {
 			list(formatIngress("main", "alb.ingress.kubernetes.io/target-type: instance"), formatClass("main", aws, false)),
 			list(change(web, "spec: {", "spec: {type: NodePort, ")), list(web), "cannot reach Service d/web",
