@@ -123,6 +123,9 @@ func TestAutomaticHTTPS(t *testing.T) {
 	// A tenant cannot have the nodes answer for another account.
 	l.await("reserved for the cluster", `kubectl -n guest annotate ingress shared --overwrite writ.dev/certificates={"thumbprint":"forged"}`)
 
+	// Without its issuer, the host still has a certificate.
 	l.run("kubectl annotate ingress site cert-manager.io/cluster-issuer-")
+	l.await("HTTP/1.1 308", curl+"http://site.example/")
+	l.run("kubectl annotate ingress site nginx.ingress.kubernetes.io/ssl-redirect=false")
 	l.await("HTTP/1.1 401", curl+"http://site.example/")
 }
