@@ -17,14 +17,14 @@ import (
 // findLostAddress reports a route, a Gateway or a Service whose clients no longer get an answer
 // at the public address that they know.
 func (g gapFinder) findLostAddress(n *node) {
-	hasAddress := n.is(api.Service) || reference.IsRoute(n.Key) || n.Key.Group == reference.GatewayGroup
+	hasAddress := n.is(api.Service) || n.isRoute || n.Key.Group == reference.GatewayGroup
 	if !hasAddress || n.Live.IsZero() {
 		return
 	}
 
 	hosts := reference.ListRouteHosts(n.Live)
 	successors := slices.DeleteFunc(slices.Clone(g.nodes), func(next *node) bool {
-		takesHost := reference.IsRoute(n.Key) && reference.IsRoute(next.Key) && mayShareHost(hosts, reference.ListRouteHosts(next.Desired))
+		takesHost := next.isRoute && n.isRoute && mayShareHost(hosts, next.hosts)
 		return next.Desired.IsZero() || (next != n && !takesHost)
 	})
 	if len(successors) == 0 && len(hosts) > 0 {

@@ -8,6 +8,7 @@ import (
 	"github.com/writ-dev/writ/cluster/access"
 	"github.com/writ-dev/writ/cluster/api"
 	"github.com/writ-dev/writ/cluster/object"
+	"github.com/writ-dev/writ/cluster/reference"
 )
 
 // graph has a node for each change and each hook. It has what all steps of Compute share.
@@ -44,6 +45,9 @@ type node struct {
 	// possibleCalls and permittedCalls are what a chart allows the running and the desired version
 	// beyond those. Old pods keep that, but it implies no order, and its loss is no interruption.
 	possibleCalls, permittedCalls []call
+	// hosts are those of the desired form of a route.
+	isRoute bool
+	hosts   []string
 	// attached are the objects that exist for a workload alone, such as its Dependencies.
 	attached []*node
 	// isRebound says that the server restarts a workload, because its Dependencies' variables change.
@@ -63,7 +67,7 @@ func buildGraph(in Input) *graph {
 		services: map[object.Key]*service{}, callers: map[object.Key][]call{},
 	}
 	for _, c := range in.Changes {
-		n := &node{Change: c}
+		n := &node{Change: c, isRoute: reference.IsRoute(c.Key), hosts: reference.ListRouteHosts(c.Desired)}
 		g.nodes = append(g.nodes, n)
 		g.byKey[c.Key] = n
 	}

@@ -65,15 +65,14 @@ func (g gapFinder) findRemovedHosts(route *node) {
 
 	// A route without hosts, or one whose hosts Writ cannot read, may serve any.
 	for _, n := range g.nodes {
-		if n.Desired.IsZero() || !reference.IsRoute(n.Key) {
+		if n.Desired.IsZero() || !n.isRoute {
 			continue
 		}
 
-		remaining := reference.ListRouteHosts(n.Desired)
-		if len(remaining) == 0 && n.IsWritten {
+		if len(n.hosts) == 0 && n.IsWritten {
 			return
 		}
-		hosts = slices.DeleteFunc(hosts, func(host string) bool { return coversHost(remaining, host) })
+		hosts = slices.DeleteFunc(hosts, func(host string) bool { return coversHost(n.hosts, host) })
 	}
 
 	if len(hosts) > 0 {
