@@ -66,9 +66,13 @@ func checkBypasses(in Input) (findings []Finding) {
 	return findings
 }
 
+// mayOpen reports whether the plan creates or changes a route or a published Service. The
+// annotations count, because a route may lose its protection.
 func mayOpen(o Object) bool {
-	isWayIn := reference.IsRoute(o.Key()) || isExposed(o.Object)
-	return isWayIn && (o.Live.IsZero() || !bytes.Equal(o.MemberJSON("spec"), o.Live.MemberJSON("spec")))
+	if !reference.IsRoute(o.Key()) && !isExposed(o.Object) {
+		return false
+	}
+	return o.Live.IsZero() || !bytes.Equal(o.MemberJSON("spec"), o.Live.MemberJSON("spec")) || !maps.Equal(o.Meta().Annotations, o.Live.Meta().Annotations)
 }
 
 func isExposed(o object.Object) bool {
@@ -215,5 +219,6 @@ func (s *site) isOverruled(open, guarded way) bool {
 
 func isOnHost(pod *corev1.PodSpec, port int32) bool {
 	publishes := func(p corev1.ContainerPort) bool { return p.ContainerPort == port && p.HostPort != 0 }
-	return pod.HostNetwork || slices.ContainsFunc(pod.Containers, func(c corev1.Container) bool { return slices.ContainsFunc(c.Ports, publishes) })
+	containers := slices.Concat(pod.InitContainers, pod.Containers)
+	return pod.HostNetwork || slices.ContainsFunc(containers, func(c corev1.Container) bool { return slices.ContainsFunc(c.Ports, publishes) })
 }

@@ -300,6 +300,9 @@ func TestNeighbours(t *testing.T) {
 		{"route of another release", "bypass", situation{documents: list(change(nodePort, "name: web", "name: side")), cluster: guarded}, "unmet"},
 		{"node port for another port", "bypass", situation{documents: append(guarded, change(nodePort, "name: web", "name: side", "8080", "9090"))}, "met"},
 		{"host port", "bypass", situation{documents: list(protected[0], web, change(webPods, "8080", "8080, hostPort: 80"), isolation)}, "unmet"},
+		{"host port of a sidecar", "bypass", situation{
+			documents: list(protected[0], web, change(webPods, "containers: [", "initContainers: [{name: s, ports: [{containerPort: 8080, hostPort: 80}]}], containers: ["), isolation),
+		}, "unmet"},
 		{"policy for everyone", "bypass", situation{documents: list(protected[0], web, webPods, change(isolation, "[]", "[{}]"))}, "unmet"},
 		{"policy for the namespace", "bypass", situation{documents: list(protected[0], web, webPods, change(isolation, "[]", "[{from: [{podSelector: {}}]}]"))}, "unmet"},
 		{"second host", "bypass", situation{documents: append(guarded, change(open, "a.example", "b.example"))}, "unmet"},
@@ -360,5 +363,17 @@ func TestFailedRead(t *testing.T) {
 	Check(in, true)
 	if !errors.Is(in.Facts.Err(), failure) {
 		t.Errorf("got %v, want the failure of the read", in.Facts.Err())
+	}
+}
+
+func TestRemovedProtectionIsABypass(t *testing.T) {
+	formatSecond := func(annotations string) string {
+		return change(formatIngress("main", annotations), "d, name: web", "d, name: second", "a.example", "b.example")
+	}
+	in := situation{documents: list(formatSecond("")), cluster: list(formatIngress("main", password), web, webPods, isolation)}.buildInput(t, "bypass")
+	in.Objects[0].Live = parseObjects(t, list(formatSecond(password)))[0]
+
+	if findings := checkBypasses(in); len(findings) != 1 || findings[0].Key.Name != "second" {
+		t.Errorf("got %v, want a finding about the second route", findings)
 	}
 }
