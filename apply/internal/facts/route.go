@@ -19,7 +19,7 @@ import (
 // Router is who serves a route.
 type Router struct {
 	routers.Controller
-	// Class is that of an Ingress, or render.DefaultClass. Choices are the cluster's IngressClasses.
+	// Class is the name of the Ingress's class, or render.DefaultClass. Choices lists the cluster's IngressClasses.
 	Class   string
 	Choices []string
 	// IsAbsent says that the cluster is known to lack the class or the Gateway.

@@ -110,6 +110,7 @@ func (s *site) check(namespace string) (findings []Finding) {
 		return reportUnknown(unread, "", "the protected routes in %s can be bypassed", namespace)
 	}
 
+	s.ways = s.listWays()
 	for _, guarded := range s.ways {
 		if len(guarded.protections) == 0 {
 			continue
@@ -145,23 +146,31 @@ func (s *site) read(namespace string) (unread string) {
 		}
 	}
 
-	objects := slices.SortedFunc(maps.Values(s.Objects), func(a, b object.Object) int { return manifest.CompareKeys(a.Key(), b.Key()) })
-	state := access.NewObjects(objects)
+	state := access.NewObjects(s.sortObjects())
 	s.Outlook = access.NewOutlook(state)
 	s.Policies = access.NewAdditivePolicies(state, lower.IsPolicy)
+	return ""
+}
 
-	for _, o := range objects {
+func (s *site) sortObjects() []object.Object {
+	return slices.SortedFunc(maps.Values(s.Objects), func(a, b object.Object) int { return manifest.CompareKeys(a.Key(), b.Key()) })
+}
+
+func (s *site) listWays() (ways []way) {
+	for _, o := range s.sortObjects() {
 		rules := reference.ListRouteRules(o)
 		if isExposed(o) {
 			rules = []reference.RouteRule{{Backend: reference.Reference{Target: o.Key()}}}
 		}
+
+		protections := listProtections(s.in, o)
 		for _, rule := range rules {
 			for _, end := range s.ListReferenced(rule.Backend) {
-				s.ways = append(s.ways, way{rule, o, end, listProtections(s.in, o)})
+				ways = append(ways, way{rule, o, end, protections})
 			}
 		}
 	}
-	return ""
+	return ways
 }
 
 // findBypass returns an object through which requests avoid a protection. problem is empty if there is none.

@@ -45,7 +45,7 @@ type node struct {
 	// possibleCalls and permittedCalls are what a chart allows the running and the desired version
 	// beyond those. Old pods keep that, but it implies no order, and its loss is no interruption.
 	possibleCalls, permittedCalls []call
-	// hosts are those of the desired form of a route.
+	// isRoute marks a route, and hosts has its desired host names.
 	isRoute bool
 	hosts   []string
 	// attached are the objects that exist for a workload alone, such as its Dependencies.

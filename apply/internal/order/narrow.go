@@ -288,7 +288,7 @@ func keepRoutes(nodes []*node) {
 		hosts := reference.ListRouteHosts(old.Live)
 		takesOver := func(n *node) bool {
 			isAlternative := hasHosts(n) && n.Key.Kind != old.Key.Kind && n.Key.Namespace == old.Key.Namespace
-			return isAlternative && !n.Desired.IsZero() && mayShareHost(hosts, reference.ListRouteHosts(n.Desired))
+			return isAlternative && !n.Desired.IsZero() && mayShareHost(hosts, n.hosts)
 		}
 		old.IsDeferred = old.IsDeferred || slices.ContainsFunc(nodes, takesOver)
 	}

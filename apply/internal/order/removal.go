@@ -97,7 +97,7 @@ func (g gapFinder) findDeadBackends(route *node) {
 			continue
 		}
 
-		hosts := reference.ListRouteHosts(route.Desired)
+		hosts := route.hosts
 		losesRequests := func(old *node) bool {
 			isDropped := func(c call) bool { return g.isAnswered(c) && !slices.ContainsFunc(old.nextCalls, c.hasSameTarget) }
 			return reference.IsRoute(old.Key) && mayShareHost(hosts, reference.ListRouteHosts(old.Live)) && slices.ContainsFunc(old.liveCalls, isDropped)

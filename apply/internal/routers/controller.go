@@ -22,7 +22,7 @@ type Controller struct {
 	Name string
 	// names are the parts of Name that select a row. They are nil for a controller without one.
 	names []string
-	// domains are those of the annotations that it reads, beside those of its own domain.
+	// domains lists the annotation prefixes that it reads in addition to its own domain.
 	domains []string
 
 	// SharesAddress says that all routes of a class have one address. Otherwise each has its own,

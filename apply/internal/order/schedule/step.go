@@ -312,9 +312,10 @@ func (s *stepList) addReadiness(servers []object.Key) plan.Step {
 	s.awaitNodes(phase)
 
 	// A controller reports on a route before it serves that version.
-	if slices.ContainsFunc(s.Items, func(it *change.Item) bool {
+	writesRoute := func(it *change.Item) bool {
 		return reference.IsRoute(it.Key) && it.Action.IsWrite() && !it.Object.IsZero()
-	}) {
+	}
+	if slices.ContainsFunc(s.Items, writesRoute) {
 		s.pauseForNetwork(phase, nil)
 	}
 	return ready
